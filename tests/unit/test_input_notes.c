@@ -101,7 +101,7 @@ static void damage_is_reported(void)
         put(notes.path, text, SAMPLE_BYTES);
         CU_ASSERT(count_changes(CAIRN_E_CORRUPT) >= 0 || i == seal || i == seal + 1);
     }
-    const int bytes = snprintf(text, sizeof text, "3 new #%08x\n", (unsigned)cairn_digest_of("3 new", 5).low);
+    const int bytes = snprintf(text, sizeof text, "4 new #%08x\n", (unsigned)cairn_digest_of("4 new", 5).low);
 
     put(notes.path, text, (size_t)bytes);
     CU_ASSERT_EQUAL(count_changes(CAIRN_E_VERSION), 0);

@@ -1,14 +1,14 @@
-/* Writes the manifest's rows about the files that the program reads (docs/internals/inputs.md). The
- * agents put each opened path into a slot of the control block. A thread here empties the slots
- * every PAUSE_SECONDS, or sooner if they fill. After a pause without an open, it sleeps until the
- * next one wakes it.
+/* Writes the manifest's rows about the files that the program reads (docs/internals/inputs.md).
  *
- * The thread resolves each new path, and digests the user's files. One that has been removed
- * meanwhile is not noted. Python's packages outside the working directory are left to the first and
- * the last rank, which skip those that their host has noted already.
+ * The journal stops most opens of the user's files. Such a read is *counted*: it gets a row of its own
+ * before the call is made, and a small file is copied. After a rollback it is matched with the pending
+ * reads (foundation/rundir/input_files/pending.h), and may be answered with such a copy.
  *
- * A file is noted again after each cut, so that a rollback knows which reads it repeats
- * (foundation/rundir/input_files/repeats.h). Installed packages are noted only once.
+ * The agents put each opened path into a slot of the control block, also if the open has passed the
+ * journal. A thread here empties the slots every PAUSE_SECONDS, or sooner if they fill. After a pause
+ * without an open, it sleeps until the next one wakes it. It notes the reads that were not counted, once
+ * after each cut, and digests the large files. Python's packages outside the working directory are left
+ * to the first and the last rank, which skip those that their host has noted already.
  *
  * A small input that is open for writing too gets no guard in the journal until the rank writes it,
  * so that the user can save it again without making a rollback fail. */
@@ -23,8 +23,11 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/disks.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/kept.h"
 #include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/pending.h"
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
@@ -41,10 +44,21 @@
 #define RINGING_SLOT  (CAIRN_READS_PER_BELL - 1) /* the agent that gets it rings the bell */
 #define DECK_BYTES    ((uint64_t)1 << 20)
 
+#define COUNTED_MAX   4096 /* reads of all files between two cuts */
+#define SYNC_SECONDS  1.0  /* the least time for which the rows of counted reads stay unsynced */
+
+/* Why a path is queued. */
+typedef enum report {
+    REPORT_SEEN = 1,      /* the journal may have counted the open */
+    REPORT_UNCOUNTED = 2, /* it has not */
+    REPORT_LARGE = 4      /* it has, and the digest is still to be taken */
+} report;
+
 typedef struct opened_file {
     char *path;
     uint64_t time;
     uint64_t attempt; /* of the last cut before the open */
+    report why;
 } opened_file;
 
 struct cairn_inputs {
@@ -52,7 +66,7 @@ struct cairn_inputs {
     bool notes_packages;
     uint32_t rank;
     cairn_note_origin reader; /* its attempt is guarded by `lock` */
-    bool is_repeated;
+    bool is_repeated, may_give;
     dev_t dir_device;
     cairn_journal *journal;   /* of the tree that is followed */
     cairn_input_list earlier; /* read during a restore, if it needs them */
@@ -71,11 +85,7 @@ struct cairn_inputs {
     cairn_reads *reads;        /* NULL: no tree is followed */
     jn_table packages;         /* the rows of packages that this host had when the rank came to its first */
     bool has_packages;
-    cairn_input_list pending; /* the reads that this rank has to repeat */
-    jn_table repeated;        /* the names of those that it has */
-    jn_table measured;        /* by name, the index in `facts` plus 1 */
-    cairn_file_facts *facts;
-    size_t fact_count, fact_capacity;
+    uint64_t packages_noted; /* the attempt of its last PACKAGES row, plus 1 */
     atomic_uint waiters; /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
@@ -83,7 +93,15 @@ struct cairn_inputs {
     jn_table written, appended, decks; /* names */
     jn_table rewritten;                /* those of `written` that existed before */
     jn_table modes, inodes;            /* the names of such rows */
-    jn_table seen;                     /* the paths that have been queued since the last cut */
+    jn_table seen;                     /* the reports of each path that were queued since the last cut */
+    jn_table counted;                  /* names that have had such a read since the rollback */
+    jn_table counts;                   /* by name, since the last cut */
+    uint32_t count_of_all;
+    double sync_due;         /* 0: no counted read waits for that */
+    cairn_pending pending;   /* only `is_made` changes while a program runs */
+    jn_table measured;       /* by name, the index in `facts` plus 1 */
+    cairn_file_facts *facts;
+    size_t fact_count, fact_capacity;
     uint32_t bell;                     /* its count when the slots were last emptied */
     opened_file *queue;
     size_t first, count, capacity;
@@ -114,12 +132,24 @@ static bool contains(const jn_table *set, const char *text, size_t length)
     return jn_table_get(set, key.high, key.low) != 0;
 }
 
-/* Without memory a path is only noted more than once. */
-static void insert(jn_table *set, const char *text)
+static uint32_t value_of(const jn_table *table, const char *text)
 {
     const cairn_digest key = cairn_digest_of(text, strlen(text));
 
-    (void)jn_table_set(set, key.high, key.low, 1);
+    return jn_table_get(table, key.high, key.low);
+}
+
+/* Without memory a path is only noted more than once. */
+static void set_value(jn_table *table, const char *text, uint32_t value)
+{
+    const cairn_digest key = cairn_digest_of(text, strlen(text));
+
+    (void)jn_table_set(table, key.high, key.low, value);
+}
+
+static void insert(jn_table *set, const char *text)
+{
+    set_value(set, text, 1);
 }
 
 static void clear(jn_table *set)
@@ -203,6 +233,12 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
     char buffer[CAIRN_PATH_BYTES];
     const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
 
+    if (cairn_kept_is_copy(&inputs->notes, path)) {
+        cairn_inexact_record(&(cairn_inexact){.dir = inputs->notes.dir, .file = path},
+                             "the job has written to an input file of which it had been given the earlier contents, "
+                             "so those writes are only in %s",
+                             path);
+    }
     (void)pthread_mutex_lock(&inputs->lock);
     if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
         insert(&inputs->written, name);
@@ -269,7 +305,7 @@ void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode)
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
-/* ---------------------------------------------------------------- reads */
+/* ---------------------------------------------------------------- rows of reads */
 
 /* Python does not open a module whose compiled form is up to date. The input is the module. */
 static const char *source_of(const char *path, char source[static CAIRN_PATH_BYTES])
@@ -318,32 +354,6 @@ static bool locate(const cairn_inputs *inputs, const char *path, char paths[2][C
     return !cairn_place_is_system(workdir, real) && !cairn_place_is_of_tool(workdir, real);
 }
 
-static uint64_t key_of(const char *name)
-{
-    return cairn_digest_of(name, strlen(name)).low;
-}
-
-/* Each step of a script would read and note the same thousands of files again. */
-static bool is_noted_package(cairn_inputs *inputs, const cairn_input_note *note, const char *path)
-{
-    if (!cairn_place_is_package(path)) {
-        return false;
-    }
-    if (!inputs->has_packages) {
-        cairn_input_list list = {0};
-
-        (void)cairn_input_list_add_file(&list, inputs->notes.path, NULL);
-        for (size_t i = 0; i < list.count; i++) {
-            if (list.items[i].kind == CAIRN_NOTED_READ && list.items[i].facts.changed_ns != 0) {
-                (void)jn_table_set(&inputs->packages, key_of(list.items[i].name), list.items[i].facts.changed_ns, 1);
-            }
-        }
-        cairn_input_list_free(&list);
-        inputs->has_packages = true;
-    }
-    return jn_table_get(&inputs->packages, key_of(note->name), cairn_file_look_at(path).now.changed_ns) != 0;
-}
-
 static dev_t device_of(const char *path)
 {
     struct stat about;
@@ -371,52 +381,390 @@ static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_
     }
 }
 
-/* A file that is read after each cut is digested only once. Returns false if it cannot be read. */
+/* A file that is read again is not digested again. Returns false if it cannot be read. */
 static bool describe(cairn_inputs *inputs, const char *path, cairn_input_note *note)
 {
-    const cairn_digest key = cairn_digest_of(note->name, strlen(note->name));
-    size_t place = jn_table_get(&inputs->measured, key.high, key.low);
+    const cairn_present_file file = cairn_file_look_at(path);
 
-    if (place > 0) {
-        const cairn_present_file file = cairn_file_look_at(path);
+    (void)pthread_mutex_lock(&inputs->lock);
+    uint32_t place = value_of(&inputs->measured, note->name);
+    const bool is_known = place > 0 && cairn_facts_are_untouched(&inputs->facts[place - 1], &file.now);
 
-        if (cairn_facts_are_untouched(&inputs->facts[place - 1], &file.now)) {
-            note->facts = inputs->facts[place - 1];
-            return true;
-        }
+    note->facts = is_known ? inputs->facts[place - 1] : file.now;
+    (void)pthread_mutex_unlock(&inputs->lock);
+    if (is_known || !cairn_input_describe(&inputs->notes, path, note)) {
+        return is_known;
     }
-    if (!cairn_input_describe(&inputs->notes, path, note)) {
-        return false;
-    }
+    (void)pthread_mutex_lock(&inputs->lock);
     if (place == 0 && CAIRN_RESERVE(inputs->facts, inputs->fact_capacity, inputs->fact_count + 1)) {
-        place = ++inputs->fact_count;
-        (void)jn_table_set(&inputs->measured, key.high, key.low, (uint32_t)place);
+        place = (uint32_t)++inputs->fact_count;
+        set_value(&inputs->measured, note->name, place);
     }
     if (place > 0) {
         inputs->facts[place - 1] = note->facts;
     }
+    (void)pthread_mutex_unlock(&inputs->lock);
     return true;
 }
 
-/* Whether this is a read that the rank repeats, and the file has changed since the rollback. Of an
- * overtaken one, the program has got the earlier bytes. */
-static bool is_misread(cairn_inputs *inputs, const cairn_input_note *note)
+/* A link may be the job's own, so its target gets a row too. The caller holds `lock`. */
+static void add_read(cairn_inputs *inputs, cairn_input_note note)
 {
-    cairn_manifest_rows rows = cairn_manifest_find(&inputs->pending, note->name);
+    cairn_input_notes_add(&inputs->notes, &note);
+    if (note.name[0] != '/' && note.facts.size <= DECK_BYTES) {
+        insert(&inputs->decks, note.target);
+    }
+    if ((note.name[0] != '/' || note.target[0] != '/') && strcmp(note.target, note.name) != 0) {
+        note.name = note.target;
+        cairn_input_notes_add(&inputs->notes, &note);
+    }
+}
 
-    if (rows.begin == rows.end || contains(&inputs->repeated, note->name, strlen(note->name))) {
+/* The caller holds `lock`. A lack of memory fails the next flush. */
+static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time, report why)
+{
+    const uint32_t earlier = value_of(&inputs->seen, path);
+
+    if ((earlier & why) != 0 && why != REPORT_LARGE) {
+        return;
+    }
+    char *const copy = CAIRN_RESERVE(inputs->queue, inputs->capacity, inputs->count + 1) ? strdup(path) : NULL;
+
+    if (copy == NULL) {
+        inputs->notes.lines.failed = true;
+        return;
+    }
+    set_value(&inputs->seen, path, earlier | why | REPORT_SEEN);
+    inputs->queue[inputs->count++] = (opened_file){copy, time, inputs->reader.attempt, why};
+}
+
+/* ---------------------------------------------------------------- repeated reads */
+
+static bool is_borrowed(const cairn_inputs *inputs, const cairn_pending_read *read)
+{
+    return cairn_repeats_rank_of(&read->row) != inputs->rank;
+}
+
+/* The read that an open of this file would repeat, or NULL. The caller holds `lock`. */
+static cairn_pending_read *find_pending(const cairn_inputs *inputs, const char *name, const char *target)
+{
+    cairn_pending_read *const read = cairn_pending_next(&inputs->pending, name);
+
+    return read != NULL ? read : cairn_pending_next(&inputs->pending, target);
+}
+
+static bool is_unchanged(const cairn_inputs *inputs, const cairn_pending_read *read)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_present_file file = cairn_file_look_at(cairn_input_path_of(&inputs->notes, read->row.name, buffer));
+
+    return cairn_file_compare(&read->row.facts, &file) == CAIRN_FILE_SAME;
+}
+
+/* The file of a pending read differs. Returns true if that does no harm, and otherwise fails the next
+ * cairn_inputs_check. The program may have seen the new file by a lookup, so it must roll back again to
+ * get the copy. Rank 0 decides that, and may not see a file on this host's own disk. */
+static bool confirm(cairn_inputs *inputs, const cairn_pending_read *read)
+{
+    cairn_error cause;
+    const bool is_harmless = cairn_repeats_confirm(&inputs->notes, &read->row, &cause) == CAIRN_OK;
+    const bool can_give = !is_harmless && inputs->may_give && (read->row.origin.host == 0 || inputs->rank == 0) &&
+                          cairn_repeats_can_give(&inputs->notes, &read->row);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (is_harmless) {
+        cairn_pending_drop(&inputs->pending, read->row.name);
+    } else if (!inputs->has_misread) {
+        (void)cairn_fail(&inputs->misread, can_give ? CAIRN_E_ROLLBACK : CAIRN_E_CORRUPT,
+                         "%s, and the work that has read it is being repeated. %s", cause.text,
+                         can_give ? "The job rolls back again, to read the earlier contents" : CAIRN_REPEATS_ADVICE);
+        inputs->has_misread = true;
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return is_harmless;
+}
+
+/* Writes the row of a counted read. One that repeats a pending read of this rank gets its time. The
+ * caller holds `lock`. */
+static void add_counted(cairn_inputs *inputs, cairn_input_note note, cairn_pending_read *repeated)
+{
+    const uint64_t now = cairn_wall_ns();
+
+    inputs->reader.time_ns = now > inputs->reader.time_ns ? now : inputs->reader.time_ns + 1;
+    note.origin.writer = inputs->reader.writer;
+    note.origin.step = inputs->reader.step;
+    note.origin.attempt = inputs->reader.attempt;
+    note.origin.time_ns = inputs->reader.time_ns;
+    if (repeated != NULL && is_borrowed(inputs, repeated)) {
+        note.origin.way |= CAIRN_WAY_BORROWED;
+    } else if (repeated != NULL) {
+        note.origin.time_ns = repeated->row.origin.time_ns;
+        note.origin.way = (repeated->row.origin.way & CAIRN_WAY_COUNTED) != 0 ? note.origin.way : 0;
+    }
+    if (repeated != NULL) {
+        cairn_pending_make(&inputs->pending, repeated);
+    }
+    insert(&inputs->counted, note.name);
+    insert(&inputs->counted, note.target);
+    add_read(inputs, note);
+    (void)cairn_input_notes_flush(&inputs->notes, NULL); /* the next snapshot reports a failure */
+    inputs->sync_due = inputs->sync_due > 0 ? inputs->sync_due : cairn_monotonic() + SYNC_SECONDS;
+}
+
+/* The program gets the old bytes of this read. */
+static void repeat_with_copy(cairn_inputs *inputs, cairn_pending_read *read)
+{
+    (void)pthread_mutex_lock(&inputs->lock);
+    add_counted(inputs, read->row, read);
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* Python must compile the old source, since its cache may be that of the new one. */
+cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path, const char *real, bool opens,
+                                         char copy[static CAIRN_PATH_BYTES])
+{
+    char sources[2][CAIRN_PATH_BYTES];
+    char names[2][CAIRN_PATH_BYTES];
+    const char *const source = opens ? source_of(path, sources[0]) : path;
+    const char *const target = cairn_input_name_of(&inputs->notes, opens ? source_of(real, sources[1]) : real, names[1]);
+    const char *const given = cairn_input_name_given(&inputs->notes, source, names[0]);
+    const char *const name = given != NULL ? given : target;
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_pending_read *const next = find_pending(inputs, name, target);
+    cairn_pending_read *read = next;
+
+    if (next == NULL && !opens) {
+        read = cairn_pending_last(&inputs->pending, name);
+        read = read != NULL ? read : cairn_pending_last(&inputs->pending, target);
+    }
+    const bool is_given = read != NULL && read->is_given && !is_written(inputs, read->row.target);
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (!is_given || is_unchanged(inputs, read)) {
+        return CAIRN_KEPT_NONE;
+    }
+    if (source != path) {
+        return CAIRN_KEPT_ABSENT;
+    }
+    (void)cairn_kept_path(&inputs->notes, &read->row, copy);
+    if (opens) {
+        repeat_with_copy(inputs, read);
+    }
+    return next != NULL ? CAIRN_KEPT_NEXT : CAIRN_KEPT_LAST;
+}
+
+void cairn_inputs_list_kept(cairn_inputs *inputs, const char *directory, cairn_strings *names)
+{
+    char path[CAIRN_PATH_BYTES];
+    char buffer[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    for (size_t i = 0; i < inputs->pending.count; i++) {
+        const cairn_pending_read *const read = &inputs->pending.items[i];
+        const char *const name = read->row.name;
+
+        if (read->is_given && read == cairn_pending_next(&inputs->pending, name) &&
+            strcmp(name, cairn_input_name_of(&inputs->notes, cairn_path_join(path, directory, cairn_path_base(name)),
+                                             buffer)) == 0 &&
+            lstat(path, &about) != 0) {
+            cairn_strings_add(names, "%s", cairn_path_base(name));
+        }
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* ---------------------------------------------------------------- reads that the journal sees */
+
+/* The open is going to fail. Returns whether it may. */
+static bool miss(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = inputs->pending.count > 0 ? cairn_input_name_given(&inputs->notes, path, buffer) : NULL;
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    const cairn_pending_read *const read = name != NULL ? cairn_pending_next(&inputs->pending, name) : NULL;
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return read == NULL || confirm(inputs, read);
+}
+
+static void leave_to_thread(cairn_inputs *inputs, const char *path, report why)
+{
+    (void)pthread_mutex_lock(&inputs->lock);
+    enqueue(inputs, path, cairn_wall_ns(), why);
+    rouse(inputs);
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* The caller holds `lock`. */
+static bool may_count(cairn_inputs *inputs, const char *name)
+{
+    const uint32_t count = value_of(&inputs->counts, name);
+
+    if (count >= CAIRN_READS_COUNTED || inputs->count_of_all >= COUNTED_MAX) {
         return false;
     }
-    if (inputs->has_misread) {
+    set_value(&inputs->counts, name, count + 1);
+    inputs->count_of_all++;
+    return true;
+}
+
+/* Returns what the thread has left to do. */
+static report count_read(cairn_inputs *inputs, const char *path, cairn_input_note note, cairn_pending_read *repeated)
+{
+    struct stat about;
+
+    if (stat(path, &about) != 0 || !S_ISREG(about.st_mode)) {
+        return REPORT_SEEN;
+    }
+    const bool is_small = (uint64_t)about.st_size <= CAIRN_KEPT_SMALL_BYTES;
+
+    note.origin.mode = about.st_mode & ALLPERMS;
+    note.facts = cairn_facts_of(&about);
+    if (is_small && !describe(inputs, path, &note)) {
+        return REPORT_SEEN;
+    }
+    cairn_kept_add(&inputs->notes, &note, path);
+    if (note.name[0] == '/') {
+        set_place(inputs, path, &note);
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    add_counted(inputs, note, repeated);
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return is_small ? REPORT_SEEN : REPORT_LARGE;
+}
+
+bool cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes)
+{
+    char source[CAIRN_PATH_BYTES];
+    char paths[2][CAIRN_PATH_BYTES];
+    cairn_input_note note = {.kind = CAIRN_NOTED_READ,
+                             .origin.way = CAIRN_WAY_COUNTED | (executes ? CAIRN_WAY_EXECUTED : 0U)};
+
+    if (cairn_place_is_system(inputs->notes.workdir, path)) {
         return true;
     }
-    if (note->kind != CAIRN_NOTED_OVERTAKEN &&
-        cairn_repeats_confirm(&inputs->notes, rows.begin, &inputs->misread) != CAIRN_OK) {
-        inputs->has_misread = true;
+    if (access(path, R_OK) != 0) {
+        return miss(inputs, path);
+    }
+    if (cairn_place_is_package(path) || !locate(inputs, source_of(path, source), paths, &note)) {
+        leave_to_thread(inputs, path, REPORT_UNCOUNTED);
         return true;
     }
-    insert(&inputs->repeated, note->name);
-    return false;
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool is_own = is_written(inputs, note.target);
+    cairn_pending_read *read = is_own ? NULL : find_pending(inputs, note.name, note.target);
+    const bool is_counted = !is_own && (may_count(inputs, note.name) || read != NULL);
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (read != NULL && !is_unchanged(inputs, read)) {
+        if (executes && read->is_given && cairn_kept_starts_alike(&inputs->notes, &read->row, paths[1])) {
+            repeat_with_copy(inputs, read);
+            return true;
+        }
+        if (!confirm(inputs, read)) {
+            return false;
+        }
+        read = NULL;
+    }
+    leave_to_thread(inputs, path, is_counted ? count_read(inputs, paths[1], note, read) : REPORT_UNCOUNTED);
+    return true;
+}
+
+/* ---------------------------------------------------------------- reads that the thread notes */
+
+static uint64_t key_of(const char *name)
+{
+    return cairn_digest_of(name, strlen(name)).low;
+}
+
+/* Each step of a script would read and note the same thousands of files again. */
+static bool is_noted_package(cairn_inputs *inputs, const cairn_input_note *note, const char *path)
+{
+    if (!inputs->has_packages) {
+        cairn_input_list list = {0};
+
+        (void)cairn_input_list_add_file(&list, inputs->notes.path, NULL);
+        for (size_t i = 0; i < list.count; i++) {
+            if (list.items[i].kind == CAIRN_NOTED_READ && list.items[i].facts.changed_ns != 0) {
+                (void)jn_table_set(&inputs->packages, key_of(list.items[i].name), list.items[i].facts.changed_ns, 1);
+            }
+        }
+        cairn_input_list_free(&list);
+        inputs->has_packages = true;
+    }
+    return jn_table_get(&inputs->packages, key_of(note->name), cairn_file_look_at(path).now.changed_ns) != 0;
+}
+
+/* One row stands for all the packages that a rank reads again between two cuts. */
+static void note_packages(cairn_inputs *inputs, uint64_t attempt)
+{
+    const cairn_input_note note = {
+        .kind = CAIRN_NOTED_PACKAGES,
+        .name = CAIRN_NO_NAME,
+        .origin = {.writer = inputs->reader.writer, .step = inputs->reader.step, .attempt = attempt}};
+
+    if (inputs->packages_noted != attempt + 1) {
+        inputs->packages_noted = attempt + 1;
+        (void)pthread_mutex_lock(&inputs->lock);
+        cairn_input_notes_add(&inputs->notes, &note);
+        (void)pthread_mutex_unlock(&inputs->lock);
+    }
+}
+
+/* Its digest completes the row of the counted read (notes.c), if the file is still the same. */
+static void measure_large(cairn_inputs *inputs, const char *path, cairn_input_note note)
+{
+    struct stat about;
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    const uint32_t place = value_of(&inputs->measured, note.name);
+    const cairn_file_facts earlier = place > 0 ? inputs->facts[place - 1] : (cairn_file_facts){0};
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (stat(path, &about) != 0 || !describe(inputs, path, &note) || note.kind != CAIRN_NOTED_READ ||
+        cairn_facts_are_untouched(&earlier, &note.facts)) {
+        return;
+    }
+    note.origin.mode = about.st_mode & ALLPERMS;
+    cairn_kept_add(&inputs->notes, &note, path);
+    if (note.name[0] == '/') {
+        set_place(inputs, path, &note);
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    add_read(inputs, note);
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* A row that is not counted stands for all reads of the file until the next cut. `repeated` may be NULL. */
+static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_note note, opened_file file,
+                           const cairn_pending_read *repeated)
+{
+    if (!describe(inputs, path, &note)) {
+        return;
+    }
+    /* A time in the future only shows that a file server has another clock. */
+    if (file.time != 0 && note.facts.modified_ns > file.time && note.facts.modified_ns <= cairn_wall_ns()) {
+        note.kind = CAIRN_NOTED_OVERTAKEN;
+    }
+    /* Of an overtaken one, the program has got the earlier bytes. A row after a misread would make the
+     * old file count as changed too. */
+    if (repeated != NULL && note.kind != CAIRN_NOTED_OVERTAKEN && !is_unchanged(inputs, repeated) &&
+        !confirm(inputs, repeated)) {
+        return;
+    }
+    note.origin = (cairn_note_origin){.writer = inputs->reader.writer,
+                                      .step = inputs->reader.step,
+                                      .attempt = file.attempt,
+                                      .time_ns = cairn_wall_ns()};
+    if (note.name[0] == '/') {
+        set_place(inputs, path, &note);
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_pending_drop(&inputs->pending, note.name);
+    add_read(inputs, note);
+    (void)pthread_mutex_unlock(&inputs->lock);
 }
 
 static void examine(cairn_inputs *inputs, opened_file file)
@@ -430,6 +778,10 @@ static void examine(cairn_inputs *inputs, opened_file file)
     }
     (void)pthread_mutex_lock(&inputs->lock);
     const bool is_own = is_written(inputs, note.target);
+    const bool is_counted = file.why == REPORT_SEEN && (value_of(&inputs->counted, note.name) != 0 ||
+                                                        value_of(&inputs->counted, note.target) != 0);
+    const bool is_measured = value_of(&inputs->measured, note.name) != 0;
+    const cairn_pending_read *const repeated = find_pending(inputs, note.name, note.target);
 
     /* The job has changed it before this thread came to it. A snapshot notes how it is left. */
     if (contains(&inputs->rewritten, note.target, strlen(note.target))) {
@@ -437,41 +789,17 @@ static void examine(cairn_inputs *inputs, opened_file file)
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 
-    if (is_own || is_noted_package(inputs, &note, paths[1])) {
+    if (is_own || is_counted) {
         return;
     }
-    const bool is_package = cairn_place_is_package(note.target);
-
-    if ((is_package && contains(&inputs->measured, note.name, strlen(note.name))) ||
-        !describe(inputs, paths[1], &note)) {
-        return;
+    if (file.why == REPORT_LARGE) {
+        measure_large(inputs, paths[1], note);
+    } else if (repeated == NULL && cairn_place_is_package(note.target) &&
+               (is_measured || is_noted_package(inputs, &note, paths[1]))) {
+        note_packages(inputs, file.attempt);
+    } else {
+        note_uncounted(inputs, paths[1], note, file, repeated);
     }
-    /* A time in the future only shows that a file server has another clock. */
-    if (file.time != 0 && note.facts.modified_ns > file.time && note.facts.modified_ns <= cairn_wall_ns()) {
-        note.kind = CAIRN_NOTED_OVERTAKEN;
-    }
-    if (is_misread(inputs, &note)) { /* a row would make the old file count as changed too */
-        return;
-    }
-    if (!is_package) {
-        note.origin = (cairn_note_origin){.writer = inputs->reader.writer,
-                                          .step = inputs->reader.step,
-                                          .attempt = file.attempt,
-                                          .time_ns = cairn_wall_ns()};
-    }
-    if (note.name[0] == '/') {
-        set_place(inputs, paths[1], &note);
-    }
-    (void)pthread_mutex_lock(&inputs->lock);
-    cairn_input_notes_add(&inputs->notes, &note);
-    if (note.name[0] != '/' && note.facts.size <= DECK_BYTES) {
-        insert(&inputs->decks, note.target);
-    }
-    if (note.target[0] != '/' && strcmp(note.target, note.name) != 0) { /* the link may be the job's own */
-        note.name = note.target;
-        cairn_input_notes_add(&inputs->notes, &note);
-    }
-    (void)pthread_mutex_unlock(&inputs->lock);
 }
 
 bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path)
@@ -485,29 +813,6 @@ bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path)
     return is_deck;
 }
 
-/* The caller holds `lock`. A lack of memory fails the next flush. */
-static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time)
-{
-    char *const copy = CAIRN_RESERVE(inputs->queue, inputs->capacity, inputs->count + 1) ? strdup(path) : NULL;
-
-    if (copy == NULL) {
-        inputs->notes.lines.failed = true;
-        return;
-    }
-    insert(&inputs->seen, path);
-    inputs->queue[inputs->count++] = (opened_file){copy, time, inputs->reader.attempt};
-}
-
-void cairn_inputs_note_read(cairn_inputs *inputs, const char *path)
-{
-    (void)pthread_mutex_lock(&inputs->lock);
-    if (!contains(&inputs->seen, path, strlen(path)) && access(path, R_OK) == 0) {
-        enqueue(inputs, path, cairn_wall_ns());
-        rouse(inputs);
-    }
-    (void)pthread_mutex_unlock(&inputs->lock);
-}
-
 /* Empties the agents' slots into the queue. The caller holds `lock`, and keeps `reads` from changing. */
 static void collect(cairn_inputs *inputs)
 {
@@ -517,12 +822,13 @@ static void collect(cairn_inputs *inputs)
     inputs->bell = reads->bell;
     reads->next = 0; /* so that the same few pages are used */
     for (uint32_t i = 0; i < CAIRN_COUNT_OF(reads->states); i++) {
-        if (reads->states[i] == CAIRN_READ_FULL) {
-            const cairn_read_slot slot = cairn_read_slot_at(reads, i);
-            const size_t length = strnlen(slot.path, slot.bytes);
+        const uint8_t state = reads->states[i];
 
-            if (length < slot.bytes && !contains(&inputs->seen, slot.path, length)) {
-                enqueue(inputs, slot.path, *slot.time);
+        if (state == CAIRN_READ_FULL || state == CAIRN_READ_PASSED) {
+            const cairn_read_slot slot = cairn_read_slot_at(reads, i);
+
+            if (strnlen(slot.path, slot.bytes) < slot.bytes) {
+                enqueue(inputs, slot.path, *slot.time, state == CAIRN_READ_FULL ? REPORT_SEEN : REPORT_UNCOUNTED);
             }
             reads->states[i] = CAIRN_READ_FREE;
         }
@@ -573,8 +879,14 @@ static double look(cairn_inputs *inputs)
     const bool dozes =
         was_quiet && inputs->count == 0 && atomic_compare_exchange_strong(&reads->next, &(uint32_t){0}, RINGING_SLOT);
 
+    const bool must_sync = inputs->sync_due > 0 && cairn_monotonic() > inputs->sync_due;
+
     inputs->dozes = dozes;
+    inputs->sync_due = must_sync ? 0 : inputs->sync_due;
     (void)pthread_mutex_unlock(&inputs->lock);
+    if (must_sync) { /* the next snapshot may be far away, and the host may be lost before it */
+        (void)cairn_input_notes_sync(&inputs->notes, NULL);
+    }
     (void)pthread_mutex_unlock(&inputs->examining);
     return dozes ? cairn_aligned_pause(DOZE_SECONDS) : PAUSE_SECONDS;
 }
@@ -595,7 +907,27 @@ static void *follow(void *context)
 
 cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error)
 {
-    return inputs->has_misread ? cairn_fail(error, CAIRN_E_CORRUPT, "%s", inputs->misread.text) : CAIRN_OK;
+    return inputs->has_misread ? cairn_fail(error, inputs->misread.status, "%s", inputs->misread.text) : CAIRN_OK;
+}
+
+cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, cairn_error *error)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < inputs->pending.count && !inputs->has_misread; i++) {
+        const cairn_pending_read *const read = &inputs->pending.items[i];
+
+        (void)pthread_mutex_lock(&inputs->lock);
+        const bool is_awaited = !read->is_given && !is_borrowed(inputs, read) && !read->is_made &&
+                                cairn_pending_last(&inputs->pending, read->row.name) == NULL;
+        (void)pthread_mutex_unlock(&inputs->lock);
+
+        if (is_awaited && (read->row.origin.way & CAIRN_WAY_COUNTED) != 0 &&
+            access(cairn_input_path_of(&inputs->notes, read->row.name, buffer), F_OK) != 0) {
+            (void)confirm(inputs, read);
+        }
+    }
+    return cairn_inputs_check(inputs, error);
 }
 
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
@@ -608,7 +940,10 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    return inputs->has_misread ? cairn_inputs_check(inputs, error) : cairn_input_notes_sync(&inputs->notes, error);
+    if (cairn_inputs_review_pending(inputs, error) != CAIRN_OK) {
+        return inputs->misread.status;
+    }
+    return cairn_input_notes_sync(&inputs->notes, error);
 }
 
 /* ---------------------------------------------------------------- cuts and rollbacks */
@@ -620,6 +955,8 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
         collect(inputs);
     }
     clear(&inputs->seen);
+    clear(&inputs->counts);
+    inputs->count_of_all = 0;
     inputs->reader.attempt = attempt;
     (void)pthread_mutex_unlock(&inputs->lock);
 }
@@ -627,7 +964,10 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
 cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_repeated, bool is_forced,
                                 cairn_error *error)
 {
-    const cairn_repeat repeat = {.step = inputs->reader.step, .attempt = attempt, .is_forced = is_forced};
+    const cairn_repeat repeat = {.step = inputs->reader.step,
+                                 .attempt = attempt,
+                                 .is_forced = is_forced,
+                                 .may_give = is_repeated && cairn_journal_can_hide()};
     uint32_t random = 0;
 
     if (cairn_random(&random, sizeof random, error) != CAIRN_OK) {
@@ -637,10 +977,26 @@ cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_
     (void)pthread_mutex_lock(&inputs->examining);
     inputs->reader.writer = cairn_repeats_reader(random, inputs->rank);
     inputs->is_repeated = is_repeated;
-    cairn_input_list_free(&inputs->pending);
-    clear(&inputs->repeated);
+    inputs->may_give = repeat.may_give;
+    inputs->packages_noted = 0;
+    inputs->has_misread = false;
+    cairn_pending_free(&inputs->pending);
+    clear(&inputs->counted);
+    cairn_input_list_free(&inputs->earlier);
+    inputs->has_earlier = false;
     (void)pthread_mutex_unlock(&inputs->examining);
     return is_repeated && inputs->rank == 0 ? cairn_repeats_prepare(inputs->notes.dir, repeat, error) : CAIRN_OK;
+}
+
+cairn_status cairn_inputs_load_pending(cairn_inputs *inputs, cairn_journal *journal, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    if (inputs->is_repeated) {
+        status = cairn_pending_load(&inputs->pending, &inputs->notes, inputs->reader.step, inputs->rank, error);
+    }
+    cairn_journal_give_inputs(journal, inputs->pending.has_given);
+    return status;
 }
 
 /* ---------------------------------------------------------------- trees */
@@ -650,9 +1006,6 @@ cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_jo
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_lock(&inputs->examining);
-    if (inputs->is_repeated) {
-        cairn_repeats_load(&inputs->notes, inputs->reader.step, inputs->rank, &inputs->pending);
-    }
     inputs->journal = journal;
     inputs->reads = cairn_tree_reads(tree);
     inputs->is_ending = false;
@@ -692,6 +1045,25 @@ bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
     char buffer[CAIRN_PATH_BYTES];
 
     return cairn_input_is_intact(read_earlier(inputs), cairn_input_name_of(&inputs->notes, path, buffer), path);
+}
+
+bool cairn_inputs_find_version(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns,
+                               char copy[static CAIRN_PATH_BYTES])
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const cairn_input_list *const list = read_earlier(inputs);
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, name); rows.begin != rows.end; rows.begin++) {
+        const cairn_input_note *const row = rows.begin;
+
+        if ((row->origin.way & CAIRN_WAY_COUNTED) != 0 && row->facts.size == size &&
+            row->facts.modified_ns == modified_ns) {
+            (void)cairn_kept_path(&inputs->notes, row, copy);
+            return !cairn_manifest_is_written(list, name) && cairn_kept_verify(&inputs->notes, row);
+        }
+    }
+    return false;
 }
 
 bool cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path)

@@ -1,6 +1,6 @@
 /* Notes the user's files that the rank's program reads, and the names of all that it
- * writes (foundation/rundir/input_files/notes.h). Its agents report the first, and the journal the
- * second. A thread examines the files, so the program does not wait for that. */
+ * writes (foundation/rundir/input_files/notes.h). The journal and the agents report these. It
+ * keeps copies of small inputs, and has them given to work that is repeated. */
 #ifndef CAIRN_COMPANION_INPUTS_H
 #define CAIRN_COMPANION_INPUTS_H
 
@@ -21,9 +21,12 @@ typedef struct cairn_inputs_options {
 cairn_status cairn_inputs_open(cairn_inputs **out, const cairn_inputs_options *options, cairn_error *error);
 
 /* Before each start or restore. `is_repeated`: the part has run before, and rolls back to `attempt`.
- * Rank 0 then fails with CAIRN_E_MISMATCH if the work would read a file that has changed. */
+ * Rank 0 then fails with CAIRN_E_MISMATCH if the work would read a file that has changed, and of
+ * which there is no copy. */
 cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_repeated, bool is_forced,
                                 cairn_error *error);
+/* After all ranks have begun, and before cairn_journal_watch. */
+cairn_status cairn_inputs_load_pending(cairn_inputs *inputs, cairn_journal *journal, cairn_error *error);
 /* The program is stopped for this attempt. It is for the thread that calls cairn_inputs_watch. */
 void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt);
 
@@ -44,21 +47,30 @@ void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode);
 cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, cairn_error *error);
 /* Whether that has failed. */
 bool cairn_inputs_have_conflict(const cairn_inputs *inputs);
-/* The program is about to open this absolute path for reading. The journal sees that
- * also in a program without an agent. */
-void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);
+/* These three are the journal's before_read, find_kept and list_kept. */
+bool cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes);
+cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path, const char *real, bool opens,
+                                         char copy[static CAIRN_PATH_BYTES]);
+void cairn_inputs_list_kept(cairn_inputs *inputs, const char *directory, cairn_strings *names);
 /* Whether the real path is that of a small input that this rank has never written. Fortran
  * opens such a deck for writing too, and seldom closes it. The journal would then refuse a resume
  * even if the file was only saved again. */
 bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path);
-/* CAIRN_E_CORRUPT: repeated work has read a changed file. The caller must end the program. */
+/* Fails if repeated work has met a file that has changed since the rollback. The caller must end the
+ * program. CAIRN_E_ROLLBACK: the file has a copy, which the program gets after a relaunch. */
 cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error);
+/* The same after a look at the files that the program has yet to read again. It may have missed one
+ * that is gone, without trying to open it. */
+cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, cairn_error *error);
 /* Makes the notes of all that the program has read and written so far durable, and then checks. */
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 
 /* For a restore: whether the file has the contents that the job has read, whatever its times are.
  * It is for the thread that calls cairn_inputs_watch. */
 bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path);
+/* Likewise: finds the copy of an input that had this size and time. */
+bool cairn_inputs_find_version(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns,
+                               char copy[static CAIRN_PATH_BYTES]);
 /* Likewise: the file was a deck when the image was taken. Returns whether no rank has written it. */
 bool cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path);
 

@@ -152,9 +152,26 @@ static bool is_restored(void *context, const char *path)
     return cairn_journal_restores(c->journal, path) || cairn_inputs_is_intact(c->inputs, path);
 }
 
-static void before_read(void *context, const char *path)
+static bool find_version(void *context, const char *path, uint64_t size, uint64_t modified_ns,
+                         char copy[static CAIRN_PATH_BYTES])
 {
-    cairn_inputs_note_read(((companion *)context)->inputs, path);
+    return cairn_inputs_find_version(((companion *)context)->inputs, path, size, modified_ns, copy);
+}
+
+static bool before_read(void *context, const char *path, bool executes)
+{
+    return cairn_inputs_note_read(((companion *)context)->inputs, path, executes);
+}
+
+static cairn_kept_answer find_kept(void *context, const char *path, const char *real, bool opens,
+                                   char copy[static CAIRN_PATH_BYTES])
+{
+    return cairn_inputs_find_kept(((companion *)context)->inputs, path, real, opens, copy);
+}
+
+static void list_kept(void *context, const char *directory, cairn_strings *names)
+{
+    cairn_inputs_list_kept(((companion *)context)->inputs, directory, names);
 }
 
 static bool is_input(void *context, const char *path)
@@ -338,6 +355,8 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .is_stream = is_stream,
         .before_stream_change = before_stream_change,
         .before_read = before_read,
+        .find_kept = find_kept,
+        .list_kept = list_kept,
         .check_change = check_change,
         .before_change = before_change,
         .before_step_undo = c->is_script ? before_step_undo : NULL,
@@ -359,6 +378,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         options.is_exempt = native_is_session;
     }
     cairn_mapped_files_trust(is_restored, c);
+    cairn_mapped_files_use_kept(find_version);
     cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
     cairn_descriptors_follow_names(&(cairn_lost_names){find_lost_name, begin_filling, end_filling, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
@@ -419,7 +439,7 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
 
 static cairn_status sync_last(companion *c, cairn_error *error)
 {
-    if (!c->is_ending && cairn_inputs_check(c->inputs, error) != CAIRN_OK) {
+    if (!c->is_ending && cairn_inputs_review_pending(c->inputs, error) != CAIRN_OK) {
         return error->status;
     }
     if (!c->is_step) {

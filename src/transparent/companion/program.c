@@ -217,6 +217,9 @@ cairn_status program_launch(companion *c, cairn_error *error)
         status = cairn_streams_start_files(c->streams, error);
     }
     if (status == CAIRN_OK) {
+        status = cairn_inputs_load_pending(c->inputs, c->journal, error);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_journal_watch(c->journal, error);
     }
     if (status != CAIRN_OK || own->state != PROGRAM_RUNS) {

@@ -243,11 +243,16 @@ static void fail_on_journal(companion *c, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
-/* The program has repeated a read, and has got other bytes. */
+/* The program is repeating a read whose file has changed since the rollback. A relaunch may be able to
+ * give it the old bytes. */
 static void fail_on_input(companion *c, const cairn_error *cause)
 {
     cairn_ending ending = {.status = cairn_exit_code(cause->status)};
 
+    if (ending.status == CAIRN_EXIT_AGAIN) {
+        cairn_notify(CAIRN_ERROR, "%s", cause->text);
+        ending_abort(c);
+    }
     (void)snprintf(ending.text, sizeof ending.text, "%s", cause->text);
     (void)program_end(c, NULL);
     ending_declare(c, &ending);

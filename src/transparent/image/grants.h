@@ -74,6 +74,9 @@ typedef struct cairn_grant {
     uint64_t unused;
 } cairn_grant;
 
+/* SOME are those of software, and of a file that has been opened often (image/reads.h). */
+enum { CAIRN_ADMITS_NO_READS, CAIRN_ADMITS_ALL_READS, CAIRN_ADMITS_SOME_READS };
+
 typedef struct cairn_grants {
     uint64_t version;
     /* Odd while no call runs that may give a descriptor another file, or change its O_APPEND. It
@@ -82,7 +85,7 @@ typedef struct cairn_grants {
     struct {
         _Atomic uint64_t device, inode;
     } files[CAIRN_GRANTS];
-    /* 1: opens for reading may pass, but for paths with one of these base names. */
+    /* Which opens for reading may pass, but for paths with one of these base names. */
     _Atomic uint64_t admits_reads;
     char watched[2][256];
     uint64_t unused[319];

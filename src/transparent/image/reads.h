@@ -7,7 +7,9 @@
 #define CAIRN_IMAGE_READS_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
+#include <string.h>
 
 #define CAIRN_READS_SHORT      8192
 #define CAIRN_READS_PER_BELL   2048 /* an agent rings after so many */
@@ -15,7 +17,11 @@
 #define CAIRN_READ_SHORT_BYTES 248
 #define CAIRN_READ_LONG_BYTES  4096
 
-enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL };
+/* So many opens of one file are counted between two cuts. An agent lets further ones pass the filter. */
+#define CAIRN_READS_COUNTED 64
+
+/* PASSED is like FULL, for an open that the journal has not seen. */
+enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL, CAIRN_READ_PASSED };
 
 typedef struct cairn_reads {
     _Atomic uint32_t next; /* where to look for a free slot */
@@ -45,6 +51,20 @@ static inline cairn_read_slot cairn_read_slot_at(cairn_reads *reads, uint32_t in
                                                          reads->short_slots[index].path, CAIRN_READ_SHORT_BYTES}
                                      : (cairn_read_slot){&reads->long_slots[beyond].time,
                                                          reads->long_slots[beyond].path, CAIRN_READ_LONG_BYTES};
+}
+
+/* Programs open thousands of such files, so these opens are not counted. The path is not resolved. */
+static inline bool cairn_read_is_of_software(const char *path)
+{
+    static const char *const tops[] = {"/usr/lib", "/usr/share/", "/usr/bin/", "/lib/", "/lib64/",
+                                       "/bin/",    "/etc/",       "/proc/",    "/sys/"};
+
+    for (size_t i = 0; path[0] == '/' && i < sizeof tops / sizeof *tops; i++) {
+        if (strncmp(path, tops[i], strlen(tops[i])) == 0) {
+            return true;
+        }
+    }
+    return strstr(path, "/site-packages/") != NULL || strstr(path, "/lib/python") != NULL;
 }
 
 #endif

@@ -305,7 +305,7 @@ static void open_for_writing(jn_request *request, const jn_given_path *path, uin
     const bool needs_turn = may_change && !may_block;
 
     if (S_ISREG(location.state.mode) && (flags & (O_ACCMODE | O_TRUNC | O_EXCL)) == O_RDWR) {
-        jn_announce_update(request, path);
+        request->read = *path; /* that is how Fortran opens its input */
     }
     jn_before_fifo(request, &location);
     if (!needs_turn || is_in_turn(request, path->address, &location, effect_of_open(&location.state, flags))) {
@@ -613,6 +613,7 @@ static bool announce_if_harmless(jn_request *request, const jn_operation *operat
         read_file(request, operation);
     } else if (operation->kind == JN_OP_EXECUTE) {
         jn_read_path(request, &operation->path);
+        request->executes = true;
         announce_exec(request, operation->path.address);
     } else if (operation->kind == JN_OP_KILL) {
         announce_kill(request, operation->target, operation->signal);
@@ -759,7 +760,8 @@ static void decode_file_call(jn_request *request, cairn_arch_call call)
         decode_operation(request, cairn_arch_common_attribute_call(cairn_arch_common_lookup(call)));
 
     jn_check_doubts(request, &operation);
-    if (jn_hide_files(request, &operation) || announce_if_harmless(request, &operation)) {
+    if (jn_give_input(request, &operation) || jn_hide_files(request, &operation) ||
+        announce_if_harmless(request, &operation)) {
         return;
     }
     /* An *arrival* may give a descriptor another file, which the agents must know (grants.c). */

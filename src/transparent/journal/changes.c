@@ -14,10 +14,8 @@
 
 #include "foundation/base/text.h"
 #include "foundation/os/detour.h"
-#include "foundation/os/host/mount_table.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
-#include "transparent/image/container/holder.h"
 #include "transparent/journal/copies.h"
 #include "transparent/journal/doubts.h"
 #include "transparent/journal/intercept/memory.h"
@@ -638,41 +636,6 @@ bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
     return true;
 }
 
-/* Tells the owner the path as the host knows it, even if the caller is in a container. */
-static void announce_read(const jn_request *request, int directory, const char *text)
-{
-    const cairn_journal_options *options = &request->journal->options;
-    char link[JN_LINK_BYTES];
-    char path[CAIRN_PATH_BYTES] = "";
-    char outside[CAIRN_PATH_BYTES];
-    const ssize_t length =
-        text[0] != '/' ? readlink(jn_link_of(link, request->call->thread, directory), path, sizeof path) : 0;
-
-    if (length < 0 ||
-        cairn_path_format(path, NULL, "%.*s%s%s", (int)length, path, length > 0 ? "/" : "", text) != CAIRN_OK) {
-        return;
-    }
-    if (cairn_holder_at(cairn_proc_path(outside, request->call->thread, "ns/mnt")) == 0) {
-        options->before_read(options->context, path);
-    } else if (cairn_mount_find_outside(request->call->thread, path, outside)) {
-        options->before_read(options->context, outside);
-    }
-}
-
-void jn_announce_update(const jn_request *request, const jn_given_path *given)
-{
-    cairn_journal *journal = request->journal;
-    char text[CAIRN_PATH_BYTES];
-
-    if (journal->options.before_read == NULL ||
-        jn_peek_string(&journal->channel, request->call->thread, given->address, text) != 0) {
-        return;
-    }
-    if (!jn_is_software(journal->sharing, text)) {
-        announce_read(request, given->directory, text);
-    }
-}
-
 /* A read needs no entry, so a path that cannot be examined is no failure of the request. */
 void jn_read_path(jn_request *request, const jn_given_path *given)
 {
@@ -681,22 +644,15 @@ void jn_read_path(jn_request *request, const jn_given_path *given)
     char text[CAIRN_PATH_BYTES];
     jn_location location = {0};
 
-    if (jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
+    request->read = *given;
+    if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return;
     }
-    const bool is_data = !jn_is_software(journal->sharing, text);
-
     if (journal->options.before_open != NULL) {
         journal->options.before_open(journal->options.context, text);
     }
-    if (journal->options.before_read != NULL && is_data) {
-        announce_read(request, given->directory, text);
-    }
-    if (journal->sharing == NULL) {
-        return;
-    }
     /* A script that had no running step at its last cut *is alone*, and claims nothing. */
-    const bool may_claim = !journal->sharing->is_alone && is_active(request) && is_data;
+    const bool may_claim = !journal->sharing->is_alone && is_active(request) && !jn_is_software(journal->sharing, text);
     const bool is_file = may_claim &&
                          jn_resolve(&journal->disk, thread, given->directory, text, true, &location) == 0 &&
                          S_ISREG(location.state.mode);

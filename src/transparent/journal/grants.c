@@ -205,7 +205,7 @@ void jn_end_grants(cairn_journal *journal)
             close_grant(journal, i, true);
         }
         grants->has_unlisted = true; /* the epoch stays even, for a process that lives on */
-        grants->table.shared->admits_reads = 0;
+        grants->table.shared->admits_reads = CAIRN_ADMITS_NO_READS;
         raise_epoch(grants);
         if (journal->writer->failure == 0) {
             jn_remove_grant_table(&grants->table, journal->directory, journal->writer->name);
@@ -251,10 +251,14 @@ static void create_table(cairn_journal *journal)
     }
     raise_epoch(&journal->grants);
     /* An open for reading may pass if it needs no claim, as in a run without parts or a script
-     * without running steps (`is_alone`), and if nothing is hidden from it or in doubt. None of
-     * these conditions can end before the segment does. */
-    table->admits_reads = (journal->sharing == NULL || journal->sharing->is_alone) &&
-                          !has_anything_ahead(&journal->ahead) && journal->doubts.count == 0;
+     * without running steps (`is_alone`), and if nothing is hidden from it, given to it or in doubt.
+     * None of these conditions can end before the segment does. */
+    const bool admits_reads = (journal->sharing == NULL || journal->sharing->is_alone) &&
+                              !has_anything_ahead(&journal->ahead) && !journal->gives_inputs &&
+                              journal->doubts.count == 0;
+
+    journal->grants.stopped_reads = 0;
+    table->admits_reads = admits_reads ? CAIRN_ADMITS_SOME_READS : CAIRN_ADMITS_NO_READS;
 }
 
 /* The answer has the three numbers in the name of the table's file, which the agent then maps. */

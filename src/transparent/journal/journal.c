@@ -166,6 +166,11 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     return true;
 }
 
+void cairn_journal_give_inputs(cairn_journal *journal, bool gives)
+{
+    journal->gives_inputs = gives;
+}
+
 cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
 {
     if (journal->writer == NULL || journal->is_watching) {
@@ -185,7 +190,7 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
 
         journal->channel.reads = stops_reads ? JN_READS_OPENS : JN_READS_PASS;
         jn_load_doubts(journal);
-        if (jn_has_hidden(journal) || journal->doubts.count > 0) {
+        if (jn_has_hidden(journal) || journal->gives_inputs || journal->doubts.count > 0) {
             journal->channel.reads = JN_READS_LOOKUPS;
         }
         journal->cannot_record.status = CAIRN_OK;

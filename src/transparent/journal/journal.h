@@ -37,6 +37,7 @@
 
 #include "foundation/base/limits.h"
 #include "foundation/base/pack.h"
+#include "foundation/base/string_list.h"
 #include "transparent/image/renumbered.h"
 
 #include <cairn/status.h>
@@ -76,6 +77,14 @@ typedef struct cairn_stream_change {
     bool is_mapping;
 } cairn_stream_change;
 
+/* What the owner has kept of a file that repeated work uses. */
+typedef enum cairn_kept_answer {
+    CAIRN_KEPT_NONE,  /* the call is about the file as it is */
+    CAIRN_KEPT_NEXT,  /* a copy, which the next open gets */
+    CAIRN_KEPT_LAST,  /* a copy, which the last open has got */
+    CAIRN_KEPT_ABSENT /* an open is not to find the file */
+} cairn_kept_answer;
+
 /* How the owner sets the journal up, and the callbacks by which it learns what the program does to
  * files. The journal copies the four paths at the top. A real path has no symbolic links. */
 typedef struct cairn_journal_options {
@@ -111,8 +120,15 @@ typedef struct cairn_journal_options {
     /* Files whose opens before_open must see. An open for reading of a file with another base name
      * may go unseen. Each is NULL, or a path that stays valid. */
     const char *watched[2];
-    /* Precedes an open for reading of anything but software, with an absolute path. */
-    void (*before_read)(void *context, const char *path);
+    /* Precedes an open for reading, or an execve, once. The path is absolute. If it returns false, the
+     * call gets no answer, and the owner must end the program. It may be NULL. */
+    bool (*before_read)(void *context, const char *path, bool executes);
+    /* After cairn_journal_give_inputs: the first precedes an open or a lookup of an absolute path,
+     * which leads to `real`. An open that gets a copy has no before_read. The second adds the names
+     * that a directory has lost, and that have copies. None of these three may call the journal. */
+    cairn_kept_answer (*find_kept)(void *context, const char *path, const char *real, bool opens,
+                                   char copy[static CAIRN_PATH_BYTES]);
+    void (*list_kept)(void *context, const char *directory, cairn_strings *names);
     /* Decides on any change of this real path but an append. A failure ends the program before the
      * change. It may be NULL, and must not call the journal. */
     cairn_status (*check_change)(void *context, const char *path, cairn_error *error);
@@ -221,6 +237,9 @@ cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error)
 
 /* ---------------------------------------------------------------- recording */
 
+/* Before cairn_journal_watch: whether the program is to get the owner's copies of changed inputs. All
+ * its opens and lookups are stopped then. This needs cairn_journal_can_hide. */
+void cairn_journal_give_inputs(cairn_journal *journal, bool gives);
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
  * call cairn_journal_attach with the journal before it executes anything, while it still has this
  * process's descriptors. The call is async-signal-safe, and returns 0 or an errno. */

@@ -89,9 +89,7 @@ static jn_ahead_node *find(const cairn_journal *journal, const char *path)
     return path != NULL ? jn_ahead_find(&journal->ahead, path, JN_ANY_RANK) : NULL;
 }
 
-/* The call waits for ever, as with a full journal. */
-CAIRN_PRINTF(2, 3)
-static void refuse(jn_request *request, const char *format, ...)
+void jn_refuse(jn_request *request, const char *format, ...)
 {
     cairn_journal *journal = request->journal;
     va_list arguments;
@@ -234,7 +232,7 @@ static bool allow_other_bytes(jn_request *request, jn_ahead_node *node)
     if (node->is_accepted || node->may_differ) {
         return true;
     }
-    refuse(request,
+    jn_refuse(request,
            "%.200s has lines that the job appended before a rollback, from byte %" PRIu64
            " on. They stay, since others "
            "append there too, and now the job is about to append different ones. To keep both, resume with --force; "
@@ -399,7 +397,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
         node->bytes.count = 0;
         return false;
     }
-    refuse(request,
+    jn_refuse(request,
            "the job is about to create %.250s a second time, which would erase what other jobs have appended since. "
            "Rename that file, and resume",
            location->path);

@@ -29,6 +29,7 @@
  *   attributes.c finds out which attribute a call changes
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   lookups.c   keeps the program from finding a hidden file
+ *   inputs.c    reports reads, and answers repeated ones with the copies of changed inputs
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
@@ -127,6 +128,7 @@ typedef struct jn_grants {
     size_t arrival_count, arrival_capacity;
     size_t arrivals_left; /* how many were still running at the last review */
     bool has_unlisted;    /* an arrival may be missing from the list */
+    size_t stopped_reads; /* opens that the table could have let pass */
 } jn_grants;
 
 /* The calls that a signal has cancelled, and that the kernel will restart (restarts.c). */
@@ -192,6 +194,7 @@ struct cairn_journal {
 
     jn_ahead ahead;      /* what the last rollback has left in place, for this rank */
     bool is_forced;      /* that rollback had --force */
+    bool gives_inputs;   /* repeated work gets the earlier bytes of some files */
     jn_table doubts;     /* the paths that this rank must not rely on (doubts.h) */
     uint64_t marked_log; /* 1 + the attempt after which the job has last written to its log by name */
     jn_neighbours neighbours;
@@ -235,6 +238,8 @@ typedef struct jn_request {
     bool is_answered;      /* so the kernel does not make it */
     int failure;           /* an errno that keeps the call from being recorded */
     const char *undecoded; /* with `failure`: the kind of call, if that is the cause */
+    jn_given_path read;    /* the file that it reads, unless the address is 0 */
+    bool executes;         /* that file */
     char subject[256];     /* the end of the path that it is about */
 } jn_request;
 
@@ -347,6 +352,8 @@ typedef struct jn_data {
 } jn_data;
 
 /* repeats.c */
+/* Halts the journal with this message. The call waits for ever, as with a full journal. */
+void jn_refuse(jn_request *request, const char *format, ...) CAIRN_PRINTF(2, 3);
 /* Reads at most IOV_MAX iovecs of the caller. Returns 0 or an errno. */
 int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count);
 /* Takes this rank's part of what the log of an undo has as ahead. */
@@ -396,10 +403,8 @@ bool jn_find_location(jn_request *request, const jn_given_path *given, jn_locati
 /* Precedes the functions of names.c. Returns false if the call must wait for its turn, or will
  * fail. */
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
-/* The file is about to be read or executed. Only scripts and steps need to know that. */
+/* The file is about to be read or executed. */
 void jn_read_path(jn_request *request, const jn_given_path *given);
-/* Tells the owner of an open for reading and writing, which is how Fortran reads its input. */
-void jn_announce_update(const jn_request *request, const jn_given_path *given);
 
 /* names.c: each records the call that it is named after. `flags` are those of that call. */
 void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags);
@@ -437,6 +442,12 @@ cairn_status jn_check_mapped(const cairn_journal *journal, cairn_error *error);
 void jn_forget_mapped(cairn_journal *journal);
 /* The program is gone, so the times of the files that it had mapped show foreign changes again. */
 void jn_guard_unmapped(cairn_journal *journal);
+
+/* inputs.c */
+/* Precedes the recording of an operation. Returns true if the call is answered. */
+bool jn_give_input(jn_request *request, const jn_operation *operation);
+/* The call is about to be made. Tells the owner of request->read, and returns whether it may be. */
+bool jn_announce_read(jn_request *request);
 
 /* calls.c */
 void jn_decode(jn_request *request);

@@ -232,6 +232,9 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     bool may_be_own = use == CAIRN_USE_ARGUMENT || (use == CAIRN_USE_LINKED && consequence == WARN);
 
     CAIRN_ASSERT(consequences[use].noun != NULL);
+    if (use == CAIRN_USE_TEMPORARY && found == CAIRN_FILE_GONE && c->choice.includes != NULL) {
+        consequence = WARN; /* repeated work may get its copy */
+    }
     if (consequence >= ALONE && use < CAIRN_USE_OUTPUT && is_explained(notes, row, c->file.path, found)) {
         consequence = consequence == ALONE ? HINT : WARN;
         may_be_own = true;

@@ -3,7 +3,8 @@
  * more than a quarter of their rows can go. These rows stay:
  *
  *   - one of each set of equal rows, and each writer's last MOVED row of a directory;
- *   - of a part's reads of the same contents, those after its latest cut;
+ *   - of a part's reads of the same contents, those after its latest cut, and all counted ones
+ *     unless the latest is not counted;
  *   - open marks, the CLOSED rows that may be a name's newest, and the last one of each writer that
  *     is not retired;
  *   - each part's first and last mark and CLOSED row of a name, which a rollback needs for M3.
@@ -73,7 +74,8 @@ static bool is_in_force(const cairn_input_list *list, const cairn_input_note *ro
     return cairn_manifest_is_last(list, row) && !cairn_manifest_is_retired(list, row->origin.writer);
 }
 
-/* A rollback that takes this read back takes the later one back too. */
+/* A rollback that takes this read back takes the later one back too. That must stand for any number of
+ * opens. */
 static bool is_read_again(cairn_manifest_rows sorted, const cairn_input_note *row)
 {
     const cairn_input_note *last = sorted.end - 1;
@@ -82,6 +84,7 @@ static bool is_read_again(cairn_manifest_rows sorted, const cairn_input_note *ro
         last--;
     }
     return last->origin.attempt > row->origin.attempt && last->origin.host == row->origin.host &&
+           (last->origin.way & CAIRN_WAY_COUNTED) == 0 &&
            cairn_facts_are_untouched(&row->facts, &last->facts);
 }
 

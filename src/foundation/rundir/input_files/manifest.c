@@ -101,6 +101,19 @@ bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer)
     return has_any(find_range(list, key, writer));
 }
 
+uint64_t cairn_manifest_taken_back_at(const cairn_input_list *list, const cairn_input_note *read)
+{
+    const uint64_t writer = read->origin.writer;
+    const cairn_input_note key = {.kind = CAIRN_NOTED_TAKEN_BACK, .name = CAIRN_NO_NAME, .origin.writer = writer};
+
+    for (cairn_manifest_rows rows = find_range(list, key, writer); has_any(rows); rows.begin++) {
+        if (rows.begin->origin.attempt <= read->origin.attempt) {
+            return rows.begin->origin.time_ns;
+        }
+    }
+    return 0;
+}
+
 bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input_note *row)
 {
     const cairn_input_note key = {.kind = CAIRN_NOTED_CLOSED, .name = row->name, .origin = row->origin};

@@ -24,6 +24,8 @@ bool cairn_manifest_covers(const cairn_input_list *list, const char *name, cairn
 /* Whether the job has changed the file, or has made or moved a directory above it. */
 bool cairn_manifest_is_written(const cairn_input_list *list, const char *name);
 bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer);
+/* The time at which a rollback has taken this read back, or 0. */
+uint64_t cairn_manifest_taken_back_at(const cairn_input_list *list, const cairn_input_note *read);
 /* Whether the row is a mark, and its writer may have changed the file without a further row. */
 bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input_note *row);
 /* Whether its writer has no later row of that name and kind. */

@@ -25,9 +25,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FORMAT        2
+#define FORMAT        3
 #define FIRST_KINDS   "roiwplaue" /* of format 1 */
-#define KINDS         FIRST_KINDS "tmcdxsnhjk"
+#define KINDS         FIRST_KINDS "tmcdxsnhjkvg"
 #define SEAL          " #%08" PRIx32
 #define SEAL_BYTES    10
 #define LEVELS_IN_DIR 4 /* of a host's file */
@@ -106,6 +106,11 @@ static bool clean(const char *path, char result[static CAIRN_PATH_BYTES])
     }
     result[length] = '\0';
     return true;
+}
+
+const char *cairn_input_name_given(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES])
+{
+    return clean(path, buffer) ? cairn_input_name_of(notes, buffer, buffer) : NULL;
 }
 
 /* These paths mean something else in each process, or at each moment. */
@@ -202,14 +207,24 @@ static void add_name(cairn_pack *lines, const char *name)
     }
 }
 
+/* The oldest one that can express the row. */
+static int format_of(const cairn_input_note *note)
+{
+    const cairn_note_origin *const origin = &note->origin;
+
+    if (origin->way != 0) {
+        return FORMAT;
+    }
+    return origin->host == 0 && origin->writer == 0 && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : 2;
+}
+
 /* Each write begins with a newline, which ends a line that another process has left torn. */
 void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *note)
 {
     cairn_pack *const lines = &notes->lines;
     const cairn_file_facts *const facts = &note->facts;
     const cairn_note_origin *const origin = &note->origin;
-    const bool has_origin = origin->host != 0 || origin->writer != 0;
-    const int format = !has_origin && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : FORMAT;
+    const int format = format_of(note);
     char digest[CAIRN_DIGEST_TEXT_BYTES];
 
     if (lines->bytes == 0) {
@@ -224,6 +239,9 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     if (format > 1) {
         cairn_pack_printf(lines, " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64, origin->host,
                           origin->writer, origin->step, origin->attempt, origin->time_ns);
+    }
+    if (format > 2) {
+        cairn_pack_printf(lines, " %" PRIx64 " %" PRIx64, origin->way, origin->mode);
     }
     add_name(lines, note->name);
     if (note->target != NULL && strcmp(note->target, note->name) != 0) {
@@ -388,7 +406,8 @@ static bool parse(char *line, cairn_input_note *note)
     uint64_t *const of_origin[] = {&origin->host,    &origin->writer,  &origin->step,
                                    &origin->attempt, &origin->time_ns, NULL};
     const char *at = line;
-    const bool has_origin = cairn_take_text(&at, "2 ");
+    const bool has_way = cairn_take_text(&at, "3 ");
+    const bool has_origin = has_way || cairn_take_text(&at, "2 ");
 
     if (!has_origin && !cairn_take_text(&at, "1 ")) {
         return false;
@@ -402,6 +421,9 @@ static bool parse(char *line, cairn_input_note *note)
         return false;
     }
     if (has_origin && !take_numbers(&at, cairn_take_hex, of_origin)) {
+        return false;
+    }
+    if (has_way && !take_numbers(&at, cairn_take_hex, (uint64_t *[]){&origin->way, &origin->mode, NULL})) {
         return false;
     }
     char *const rest = take_name(line + (at - line), &note->name);
@@ -495,6 +517,36 @@ static void add_released_outputs(cairn_input_list *list, const char *directory)
     list->count = kept;
 }
 
+static bool is_same_version(const cairn_file_facts *a, const cairn_file_facts *b)
+{
+    return a->size == b->size && a->modified_ns == b->modified_ns &&
+           (a->changed_ns == b->changed_ns || a->changed_ns == 0 || b->changed_ns == 0);
+}
+
+/* A program does not wait for the digest of a large input. That follows in a row without a writer,
+ * which sorts before the rows of the reads. */
+static void complete_digests(cairn_input_list *list)
+{
+    size_t first = 0; /* of the rows with this name and kind */
+
+    for (size_t i = 0; i < list->count; i++) {
+        cairn_input_note *const row = &list->items[i];
+
+        if (row->kind != list->items[first].kind || strcmp(row->name, list->items[first].name) != 0) {
+            first = i;
+        }
+        if ((row->origin.way & CAIRN_WAY_COUNTED) == 0) {
+            continue;
+        }
+        for (const cairn_input_note *other = &list->items[first];
+             other->origin.writer == 0 && other != row && !cairn_facts_have_digest(&row->facts); other++) {
+            if (is_same_version(&row->facts, &other->facts)) {
+                row->facts.digest = other->facts.digest;
+            }
+        }
+    }
+}
+
 static bool is_mark(const char *name)
 {
     return strstr(name, CAIRN_DROPPED_SUFFIX) != NULL;
@@ -534,6 +586,7 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
     if (list->count > 0) {
         qsort(list->items, list->count, sizeof *list->items, cairn_input_note_order);
     }
+    complete_digests(list);
     return status;
 }
 

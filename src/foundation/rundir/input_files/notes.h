@@ -32,19 +32,29 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_RETIRED = 'x',   /* another writer has taken over this one's marks */
     CAIRN_NOTED_STREAM = 's',    /* Cairn writes the job's output to it, and checks that itself */
     CAIRN_NOTED_CONTESTED = 'n', /* the stopped run has left it so, and another run may write it */
+    CAIRN_NOTED_TAKEN_BACK = 'v', /* a rollback has taken back the writer's reads from this attempt on */
+    CAIRN_NOTED_PACKAGES = 'g',  /* it has read installed packages again, whose files have rows already */
     CAIRN_NOTED_BEYOND = 'z'     /* is in no row, and sorts after all */
 } cairn_input_kind;
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */
 
-/* The writer of a row. In that of an input `host` is 0 or a cairn_disk_host, and installed packages
- * and the command's files have nothing else. */
+/* How a read was made. These bits are stored. */
+enum {
+    CAIRN_WAY_COUNTED = 1,  /* the row stands for one open, and not for any number since the cut */
+    CAIRN_WAY_EXECUTED = 2, /* that was an execve */
+    CAIRN_WAY_BORROWED = 4  /* it has repeated the read of another rank */
+};
+
+/* The writer of a row. In that of an input `host` is 0 or a cairn_disk_host, and the command's files
+ * have nothing else. */
 typedef struct cairn_note_origin {
     uint64_t host;
     uint64_t writer;  /* a random number for a rank between two rollbacks */
     uint64_t step;    /* 0: the run itself */
     uint64_t attempt; /* of the writer's last cut */
     uint64_t time_ns;
+    uint64_t way, mode; /* of a read, and of its file; these need format 3 */
 } cairn_note_origin;
 
 typedef struct cairn_input_note {
@@ -78,7 +88,9 @@ void cairn_input_notes_close(cairn_input_notes *notes);
 
 /* The name of an absolute path. It points into the path or into `buffer`, which may be the same. */
 const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES]);
-/* The reverse. Returns the name or `buffer`. */
+/* The name of an absolute path as it is spelled, whether or not it leads to a file, or NULL. */
+const char *cairn_input_name_given(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES]);
+/* The reverse of the first. Returns the name or `buffer`. */
 const char *cairn_input_path_of(const cairn_input_notes *notes, const char *name, char buffer[CAIRN_PATH_BYTES]);
 /* Whether a real path is that of one of Cairn's files in DIR. */
 bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path);

@@ -1,15 +1,22 @@
 /* Finds the reads that a rollback takes back, and has changes.c compare their files (repeats.h).
  *
- * The part's pending reads are also written to RUNDIR_REPEATED_NOTES. The other ranks then need not
- * read the whole manifest, and the next rollback learns of reads that are still pending although a
- * newer snapshot has been taken.
+ * A rollback leaves a TAKEN_BACK row for each reader whose reads it takes back. A read that is made
+ * again gets a new row with the time of the first, by which the two are matched. So the manifest alone
+ * says what is pending, also after further snapshots and rollbacks. The other ranks need not read all
+ * of it: they find the pending reads in RUNDIR_REPEATED_NOTES, with an UNSETTLED row for each file
+ * whose copies they are to give.
  *
  * Reads that must never count again lose their reader, which is *retired* like a writer. */
 #include "foundation/rundir/input_files/repeats.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/notify.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/kept.h"
 #include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/scheduler/scheduler.h"
@@ -17,42 +24,35 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define ADVICE "Put the old file back and resume, or add --force to go on with this one"
+#define MORE_BYTES sizeof " (one of 18446744073709551615)"
 
 typedef struct rollback {
-    const char *dir;
+    cairn_input_notes notes;
     cairn_repeat repeat;
-    cairn_input_list pending; /* after the rollback before this one */
+    cairn_input_list all;
+    cairn_input_list pending; /* these two have their names from `all` */
+    cairn_input_list given;   /* UNSETTLED rows */
+    bool repeats_packages;    /* the work has read packages again without a row for each file */
+    bool lacks_memory;
 } rollback;
 
+static void add_row(rollback *r, cairn_input_list *list, const cairn_input_note *row)
+{
+    if (CAIRN_RESERVE(list->items, list->capacity, list->count + 1)) {
+        list->items[list->count++] = *row;
+    } else {
+        r->lacks_memory = true;
+    }
+}
+
+static void sort(cairn_input_list *list, int (*order)(const void *, const void *))
+{
+    if (list->count > 0) {
+        qsort(list->items, list->count, sizeof *list->items, order);
+    }
+}
+
 /* ---------------------------------------------------------------- which reads are repeated */
-
-static bool is_same_read(const cairn_input_note *a, const cairn_input_note *b)
-{
-    return cairn_input_note_order(a, b) == 0;
-}
-
-static bool is_still_pending(const rollback *r, const cairn_input_list *list, const cairn_input_note *read)
-{
-    bool was_pending = false;
-
-    for (cairn_manifest_rows rows = cairn_manifest_find(&r->pending, read->name); rows.begin != rows.end;
-         rows.begin++) {
-        was_pending = was_pending || is_same_read(rows.begin, read);
-    }
-    if (!was_pending) {
-        return false;
-    }
-    for (cairn_manifest_rows rows = cairn_manifest_find(list, read->name); rows.begin != rows.end; rows.begin++) {
-        const cairn_note_origin *const other = &rows.begin->origin;
-
-        if (cairn_manifest_is_dated_read(rows.begin) && other->step == read->origin.step &&
-            other->time_ns > read->origin.time_ns) {
-            return false;
-        }
-    }
-    return true;
-}
 
 /* A script starts a revoked step anew. */
 static bool is_of_revoked_step(const rollback *r, const cairn_input_note *read)
@@ -60,30 +60,130 @@ static bool is_of_revoked_step(const rollback *r, const cairn_input_note *read)
     char step[CAIRN_PATH_BYTES];
 
     return r->repeat.step == 0 &&
-           cairn_rundir_numbered(step, r->dir, RUNDIR_STEP, read->origin.step, NULL) == CAIRN_OK &&
+           cairn_rundir_numbered(step, r->notes.dir, RUNDIR_STEP, read->origin.step, NULL) == CAIRN_OK &&
            cairn_provisional_is_revoked(step);
 }
 
-static bool is_taken_back(const void *context, const cairn_input_list *list, const cairn_input_note *row)
+static bool goes_back_now(const rollback *r, const cairn_input_note *read)
+{
+    return read->origin.step == r->repeat.step ? read->origin.attempt >= r->repeat.attempt
+                                               : is_of_revoked_step(r, read);
+}
+
+static bool stands(const rollback *r, const cairn_input_note *read)
+{
+    return !goes_back_now(r, read) && cairn_manifest_taken_back_at(&r->all, read) == 0;
+}
+
+/* The rows of one read are equal in this order. */
+static int by_read(const void *left, const void *right)
+{
+    const cairn_input_note *const a = left;
+    const cairn_input_note *const b = right;
+
+    if (a->origin.time_ns != b->origin.time_ns) {
+        return a->origin.time_ns < b->origin.time_ns ? -1 : 1;
+    }
+    return (cairn_repeats_rank_of(a) > cairn_repeats_rank_of(b)) - (cairn_repeats_rank_of(a) < cairn_repeats_rank_of(b));
+}
+
+/* A read that is not counted, or is made in another rank's place, matches no single row. It repeats
+ * all that had been taken back before it. Returns the time of the last such read. */
+static uint64_t find_last_unmatched(const rollback *r, const cairn_input_list *reads)
+{
+    uint64_t last = 0;
+
+    for (size_t i = 0; i < reads->count; i++) {
+        const cairn_note_origin *const origin = &reads->items[i].origin;
+
+        if ((origin->way & (CAIRN_WAY_COUNTED | CAIRN_WAY_BORROWED)) != CAIRN_WAY_COUNTED &&
+            stands(r, &reads->items[i])) {
+            last = origin->time_ns;
+        }
+    }
+    return last;
+}
+
+/* `reads` has the rows of one name, sorted by_read. */
+static void add_pending(rollback *r, const cairn_input_list *reads)
+{
+    const uint64_t unmatched = find_last_unmatched(r, reads);
+
+    for (size_t first = 0, end = 0; first < reads->count; first = end) {
+        const cairn_input_note *pending = NULL;
+        bool is_made = false;
+
+        for (; end < reads->count && by_read(&reads->items[first], &reads->items[end]) == 0; end++) {
+            const cairn_input_note *const row = &reads->items[end];
+            const uint64_t taken_back = cairn_manifest_taken_back_at(&r->all, row);
+
+            is_made = is_made || stands(r, row);
+            pending = taken_back == 0 || taken_back > unmatched ? row : pending;
+        }
+        if (!is_made && pending != NULL) {
+            add_row(r, &r->pending, pending);
+        }
+    }
+}
+
+static bool is_candidate(const rollback *r, const cairn_input_note *row)
+{
+    return cairn_manifest_is_dated_read(row) && (row->origin.step == r->repeat.step || goes_back_now(r, row)) &&
+           !cairn_manifest_is_retired(&r->all, row->origin.writer) && !cairn_manifest_is_written(&r->all, row->name) &&
+           !cairn_manifest_is_written(&r->all, row->target);
+}
+
+static void find_pending(rollback *r)
+{
+    cairn_input_list reads = {0};
+
+    for (cairn_manifest_rows rows = {0}; cairn_manifest_next(&r->all, &rows);) {
+        reads.count = 0;
+        for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+            if (is_candidate(r, row)) {
+                add_row(r, &reads, row);
+            } else if (row->kind == CAIRN_NOTED_PACKAGES && goes_back_now(r, row) &&
+                       !cairn_manifest_is_retired(&r->all, row->origin.writer)) {
+                r->repeats_packages = true;
+            }
+        }
+        sort(&reads, by_read);
+        add_pending(r, &reads);
+    }
+    cairn_input_list_free(&reads);
+    sort(&r->pending, cairn_input_note_order);
+}
+
+/* ---------------------------------------------------------------- the comparison */
+
+static bool is_newest_of_package(const cairn_input_list *list, const cairn_input_note *row)
+{
+    if (!cairn_place_is_package(row->target)) {
+        return false;
+    }
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, row->name); rows.begin != rows.end; rows.begin++) {
+        if (rows.begin->origin.time_ns > row->origin.time_ns) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_repeated(const void *context, const cairn_input_list *list, const cairn_input_note *row)
 {
     const rollback *const r = context;
 
-    if (!cairn_manifest_is_dated_read(row) || cairn_manifest_is_retired(list, row->origin.writer)) {
-        return false;
+    if (r->repeats_packages && is_newest_of_package(list, row)) {
+        return true;
     }
-    if (row->origin.step != r->repeat.step) {
-        return is_of_revoked_step(r, row);
-    }
-    return row->origin.attempt >= r->repeat.attempt || is_still_pending(r, list, row);
+    return r->pending.count > 0 && bsearch(row, r->pending.items, r->pending.count, sizeof *row, cairn_input_note_order);
 }
 
 static bool is_this_read(const void *context, const cairn_input_list *list, const cairn_input_note *row)
 {
     (void)list;
-    return is_same_read(context, row);
+    return cairn_input_note_order(context, row) == 0;
 }
-
-/* ---------------------------------------------------------------- the comparison */
 
 /* The other tasks of an array may append to a file. */
 static bool forbids(const cairn_input_change *change)
@@ -94,42 +194,103 @@ static bool forbids(const cairn_input_change *change)
     return change->consequence == CAIRN_RESUME_ASKS;
 }
 
-/* `sequel` continues the sentence that names the first file. */
-static cairn_status judge(const cairn_input_changes *changes, const char *sequel, cairn_error *error)
+bool cairn_repeats_can_give(const cairn_input_notes *notes, const cairn_input_note *read)
 {
-    const cairn_input_change *first = NULL;
-    char more[sizeof " (one of 18446744073709551615)"] = "";
-    size_t count = 0;
+    char buffer[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    const char *const path = cairn_input_path_of(notes, read->name, buffer);
+
+    if ((read->origin.way & CAIRN_WAY_COUNTED) == 0 || read->kind == CAIRN_NOTED_OVERTAKEN ||
+        access(cairn_path_parent(parent, path), X_OK) != 0 || !cairn_kept_verify(notes, read)) {
+        return false;
+    }
+    return (read->origin.way & CAIRN_WAY_EXECUTED) == 0 || cairn_kept_starts_alike(notes, read, path);
+}
+
+/* Many ranks may have read the same file in the same way. */
+static bool is_like(const cairn_input_note *a, const cairn_input_note *b)
+{
+    return b != NULL && a->origin.way == b->origin.way && a->origin.mode == b->origin.mode && a->kind == b->kind &&
+           a->facts.modified_ns == b->facts.modified_ns && cairn_digest_equal(a->facts.digest, b->facts.digest);
+}
+
+/* Whether each pending read of the name can get its old bytes, from a copy or from the file. A revoked
+ * step starts as a new one, which has no pending reads. */
+static bool can_give_all(const rollback *r, const char *name)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_present_file file = cairn_file_look_at(cairn_input_path_of(&r->notes, name, buffer));
+    const cairn_input_note *given = NULL;
+
+    for (cairn_manifest_rows rows = cairn_manifest_find(&r->pending, name); rows.begin != rows.end; rows.begin++) {
+        const cairn_input_note *const read = rows.begin;
+
+        if (read->kind != CAIRN_NOTED_OVERTAKEN && cairn_file_compare(&read->facts, &file) == CAIRN_FILE_SAME) {
+            continue;
+        }
+        if (read->origin.step != r->repeat.step || !(is_like(read, given) || cairn_repeats_can_give(&r->notes, read))) {
+            return false;
+        }
+        given = read;
+    }
+    return given != NULL;
+}
+
+static const char *describe_more(char text[static MORE_BYTES], size_t count)
+{
+    (void)snprintf(text, MORE_BYTES, " (one of %zu)", count);
+    return count > 1 ? text : "";
+}
+
+/* Fills r->given, or fails. A temporary input that is gone forbids nothing, since it may have ended
+ * with its batch job. */
+static cairn_status judge(rollback *r, const cairn_input_changes *changes, cairn_error *error)
+{
+    const cairn_input_change *given = NULL;
+    const cairn_input_change *refused = NULL;
+    char more[MORE_BYTES];
+    size_t refusals = 0;
 
     for (size_t i = changes->count; i-- > 0;) {
-        if (forbids(&changes->items[i])) {
-            first = &changes->items[i];
-            count++;
+        const cairn_input_change *const change = &changes->items[i];
+        const bool is_cleaned = change->consequence == CAIRN_RESUME_WARNS && !change->may_be_own;
+
+        if ((forbids(change) || is_cleaned) && r->repeat.may_give && can_give_all(r, change->name)) {
+            given = change;
+            add_row(r, &r->given, &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = change->name});
+        } else if (forbids(change)) {
+            refused = change;
+            refusals++;
         }
     }
-    if (first == NULL) {
-        return CAIRN_OK;
+    if (refused != NULL) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%s %.200s %s%s, and the work that has read it would be repeated. " CAIRN_REPEATS_ADVICE,
+                          refused->noun, refused->name, refused->what, describe_more(more, refusals));
     }
-    if (count > 1) {
-        (void)snprintf(more, sizeof more, " (one of %zu)", count);
+    if (given != NULL) {
+        cairn_notify(CAIRN_NOTE, "%s %s %s%s; the repeated work reads its earlier contents, unless a resume has --force",
+                     given->noun, given->name, given->what, describe_more(more, r->given.count));
     }
-    return cairn_fail(error, CAIRN_E_MISMATCH, "%s %.200s %s%s, %s. " ADVICE, first->noun, first->name, first->what,
-                      more, sequel);
+    return CAIRN_OK;
 }
 
-/* ---------------------------------------------------------------- the pending reads */
-
-static void read_pending(const cairn_input_notes *notes, uint64_t step, cairn_input_list *pending)
+/* Only the whole manifest tells whether a difference is the work of another rank or part. */
+cairn_status cairn_repeats_confirm(const cairn_input_notes *notes, const cairn_input_note *read, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
+    cairn_input_changes changes = {0};
+    cairn_status status = CAIRN_OK;
 
-    *pending = (cairn_input_list){0};
-    (void)cairn_rundir_child(path, notes->directory, RUNDIR_REPEATED_NOTES, step, NULL);
-    (void)cairn_input_list_add_file(pending, path, NULL);
-    if (pending->count > 0) {
-        qsort(pending->items, pending->count, sizeof *pending->items, cairn_input_note_order);
+    (void)cairn_inputs_compare_some(notes->dir, notes->workdir, (cairn_row_choice){is_this_read, read}, &changes, NULL);
+    if (changes.count > 0 && forbids(changes.items)) {
+        status = cairn_fail(error, CAIRN_E_MISMATCH, "%s %.200s %s", changes.items->noun, changes.items->name,
+                            changes.items->what);
     }
+    cairn_input_changes_free(&changes);
+    return status;
 }
+
+/* ---------------------------------------------------------------- what a rollback leaves */
 
 /* A forced rollback forgets its reads. So does any other for a revoked step, which gets new ones. */
 static bool is_forgotten(const rollback *r, const cairn_input_note *read)
@@ -137,83 +298,104 @@ static bool is_forgotten(const rollback *r, const cairn_input_note *read)
     return r->repeat.is_forced || read->origin.step != r->repeat.step;
 }
 
-/* On a full disk this may fail, and the rollback must still be able to make space. */
-static void write_pending(const rollback *r, const cairn_input_list *list, cairn_input_notes *notes)
+static void add_verdict(rollback *r, cairn_input_list *verdicts, const cairn_input_note *read)
 {
-    uint64_t retired = 0;
+    const cairn_input_note row = {
+        .kind = is_forgotten(r, read) ? CAIRN_NOTED_RETIRED : CAIRN_NOTED_TAKEN_BACK,
+        .name = CAIRN_NO_NAME,
+        .origin = {.writer = read->origin.writer, .step = read->origin.step, .attempt = r->repeat.attempt}};
 
-    for (size_t i = 0; i < list->count; i++) {
-        const cairn_input_note *const row = &list->items[i];
-
-        if (row->origin.writer != retired && is_forgotten(r, row) && is_taken_back(r, list, row)) {
-            retired = row->origin.writer;
-            cairn_input_notes_add(
-                notes, &(cairn_input_note){.kind = CAIRN_NOTED_RETIRED, .name = CAIRN_NO_NAME, .origin = row->origin});
-        }
-    }
-    (void)cairn_input_notes_store(notes, NULL);
-    cairn_input_notes_close(notes);
-
-    (void)cairn_rundir_child(notes->path, notes->directory, RUNDIR_REPEATED_NOTES, r->repeat.step, NULL);
-    (void)unlink(notes->path);
-    for (size_t i = 0; i < list->count; i++) {
-        if (!is_forgotten(r, &list->items[i]) && is_taken_back(r, list, &list->items[i])) {
-            cairn_input_notes_add(notes, &list->items[i]);
-        }
-    }
-    (void)cairn_input_notes_flush(notes, NULL);
+    add_row(r, verdicts, &row);
 }
 
-/* The supervisor has reported any damage of the manifest. What is left of it is compared. */
-cairn_status cairn_repeats_prepare(const char *dir, cairn_repeat repeat, cairn_error *error)
+/* Writes one row for each reader that is concerned. */
+static cairn_status write_verdicts(rollback *r, cairn_error *error)
 {
-    rollback r = {.dir = dir, .repeat = repeat};
-    cairn_input_changes changes = {0};
-    cairn_input_notes notes;
-    cairn_status status = cairn_input_notes_open(&notes, dir, NULL, true, error);
+    const uint64_t now = cairn_wall_ns();
+    cairn_input_list verdicts = {0};
 
-    if (status == CAIRN_OK) {
-        read_pending(&notes, repeat.step, &r.pending);
-        (void)cairn_inputs_compare_some(dir, notes.workdir, (cairn_row_choice){is_taken_back, &r}, &changes, NULL);
+    for (size_t i = 0; i < r->all.count; i++) {
+        const cairn_input_note *const row = &r->all.items[i];
+        const bool is_read = cairn_manifest_is_dated_read(row) || row->kind == CAIRN_NOTED_PACKAGES;
+
+        if (is_read && goes_back_now(r, row) && !cairn_manifest_is_retired(&r->all, row->origin.writer) &&
+            (is_forgotten(r, row) || cairn_manifest_taken_back_at(&r->all, row) == 0)) {
+            add_verdict(r, &verdicts, row);
+        }
     }
-    if (status == CAIRN_OK && !repeat.is_forced) {
-        status = judge(&changes, "and the work that has read it would be repeated", error);
+    for (size_t i = 0; r->repeat.is_forced && i < r->pending.count; i++) {
+        add_verdict(r, &verdicts, &r->pending.items[i]);
+    }
+    sort(&verdicts, cairn_input_note_order);
+    for (size_t i = 0; i < verdicts.count; i++) {
+        if (i == 0 || verdicts.items[i].origin.writer != verdicts.items[i - 1].origin.writer) {
+            verdicts.items[i].origin.time_ns = now;
+            cairn_input_notes_add(&r->notes, &verdicts.items[i]);
+        }
+    }
+    cairn_input_list_free(&verdicts);
+    return cairn_input_notes_store(&r->notes, error);
+}
+
+/* Afterwards r->notes writes to another file than the manifest. */
+static cairn_status write_pending(rollback *r, cairn_error *error)
+{
+    cairn_input_notes *const notes = &r->notes;
+
+    cairn_input_notes_close(notes);
+    (void)cairn_rundir_child(notes->path, notes->directory, RUNDIR_REPEATED_NOTES, r->repeat.step, NULL);
+    (void)unlink(notes->path);
+    for (size_t i = 0; i < r->pending.count; i++) {
+        if (!is_forgotten(r, &r->pending.items[i])) {
+            cairn_input_notes_add(notes, &r->pending.items[i]);
+        }
+    }
+    for (size_t i = 0; i < r->given.count; i++) {
+        cairn_input_notes_add(notes, &r->given.items[i]);
+    }
+    return cairn_input_notes_flush(notes, error);
+}
+
+/* The supervisor has reported any damage of the manifest. What is left of it is compared. On a full
+ * disk the rollback must still be able to make space, so only copies to be given need the writes. */
+static cairn_status prepare(rollback *r, cairn_error *error)
+{
+    cairn_input_changes changes = {0};
+
+    (void)cairn_input_list_read(r->notes.dir, r->notes.run, &r->all, NULL);
+    find_pending(r);
+    if (!r->repeat.is_forced && (r->pending.count > 0 || r->repeats_packages)) {
+        (void)cairn_inputs_compare_some(r->notes.dir, r->notes.workdir, (cairn_row_choice){is_repeated, r}, &changes,
+                                        NULL);
+    }
+    cairn_status status = judge(r, &changes, error);
+
+    if (r->lacks_memory) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
     }
     if (status == CAIRN_OK) {
-        write_pending(&r, &changes.notes, &notes);
+        const cairn_status noted = write_verdicts(r, error);
+        const cairn_status listed = write_pending(r, noted == CAIRN_OK ? error : NULL);
+
+        if (r->given.count > 0) {
+            status = noted != CAIRN_OK ? noted : listed;
+        }
     }
     cairn_input_changes_free(&changes);
-    cairn_input_list_free(&r.pending);
-    cairn_input_notes_close(&notes);
     return status;
 }
 
-void cairn_repeats_load(const cairn_input_notes *notes, uint64_t step, uint32_t rank, cairn_input_list *pending)
+cairn_status cairn_repeats_prepare(const char *dir, cairn_repeat repeat, cairn_error *error)
 {
-    size_t kept = 0;
+    rollback r = {.repeat = repeat};
+    cairn_status status = cairn_input_notes_open(&r.notes, dir, NULL, true, error);
 
-    read_pending(notes, step, pending);
-    for (size_t i = 0; i < pending->count; i++) {
-        if ((uint32_t)pending->items[i].origin.writer == rank) {
-            pending->items[kept++] = pending->items[i];
-        }
+    if (status == CAIRN_OK) {
+        status = prepare(&r, error);
     }
-    pending->count = kept;
-}
-
-/* Only the whole manifest tells whether a difference is the work of another rank or part. */
-cairn_status cairn_repeats_confirm(const cairn_input_notes *notes, const cairn_input_note *read, cairn_error *error)
-{
-    char buffer[CAIRN_PATH_BYTES];
-    cairn_present_file file = cairn_file_look_at(cairn_input_path_of(notes, read->name, buffer));
-    cairn_input_changes changes = {0};
-
-    if (cairn_file_compare(&read->facts, &file) == CAIRN_FILE_SAME) {
-        return CAIRN_OK;
-    }
-    (void)cairn_inputs_compare_some(notes->dir, notes->workdir, (cairn_row_choice){is_this_read, read}, &changes, NULL);
-    const cairn_status status = judge(&changes, "and repeated work has just read it", error);
-
-    cairn_input_changes_free(&changes);
+    cairn_input_list_free(&r.given);
+    cairn_input_list_free(&r.pending);
+    cairn_input_list_free(&r.all);
+    cairn_input_notes_close(&r.notes);
     return status;
 }

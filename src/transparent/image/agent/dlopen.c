@@ -1,7 +1,6 @@
 /* The dynamic linker finds the executable's $ORIGIN by /proc/self/exe when it first needs it, and
  * so would find the loader's directory where a restore has lost that link. */
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/agent/reads/reads.h"
 
 #include <link.h>
 #include <stdio.h>
@@ -38,7 +37,6 @@ dlopen_call cairn_prepare_dlopen(const char *name, const void *caller)
             call.name = expanded;
         }
     }
-    cairn_objects_loading(call.name);
     cairn_linker_settle();
     return call;
 }

@@ -3,7 +3,6 @@
  * none. */
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/pause.h"
-#include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/introduce.h"
 
 #include <alloca.h>
@@ -75,7 +74,6 @@ static int execute(const char *path, char *const argv[], char *const environment
 
     cairn_pause_before_exec(path, searches);
     path = cairn_paths_translate(path, buffer);
-    cairn_reads_note_code(path); /* a static program has no agent to do so */
     environment = WITH_LIBRARIES(environment);
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, NULL, &mask, 8);
     (void)cairn_agent_set_mask(cairn_shield_mask(mask, path, searches));

@@ -172,7 +172,6 @@ static uint64_t save_process(void)
     cairn_paths_save();
     cairn_clocks_save();
     if (!CAIRN_IS_BARE) {
-        cairn_objects_save();
         cairn_reads_forget();
         cairn_grants_drop();
         refuse(cairn_system_v_save());

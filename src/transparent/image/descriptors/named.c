@@ -333,7 +333,8 @@ void cairn_descriptors_set_packaged(cairn_descriptors *model, const cairn_mapped
 
 /* Whether the contents in the image can stand in for the file. Earlier releases kept them only in job
  * scripts and their steps. The program may yet write to a file that is open for that. A copy would
- * swallow those writes, which is right only if another file has taken the name, or none has it. */
+ * swallow those writes, which is right only if another file has taken the name, or none has it. The
+ * owner's copy serves in other cases, since the owner notices a write to it. */
 static bool has_substitute(const fd_object *object)
 {
     struct stat about;
@@ -370,7 +371,9 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         holds_lock(model, description)) {
         return CAIRN_OK;
     }
-    const int kept = has_substitute(object) ? cairn_fd_open_kept(object, flags) : -1;
+    const int kept = has_substitute(object)
+                         ? cairn_fd_open_kept(object, flags)
+                         : cairn_mapped_files_open_kept(object->path, object->named.size, object->named.modified_ns, flags);
     struct stat about;
 
     if (kept < 0 && accepts_changed_inputs && fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {

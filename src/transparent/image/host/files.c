@@ -65,6 +65,8 @@ static const cairn_digest NOT_COPIED = {0, 0};
 
 static struct {
     bool (*is_restored)(void *context, const char *path);
+    bool (*find_kept)(void *context, const char *path, uint64_t size, uint64_t modified_ns,
+                      char copy[static CAIRN_PATH_BYTES]);
     void *context;
     bool is_forced;
 } owner;
@@ -83,6 +85,22 @@ void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *pat
 bool cairn_mapped_files_is_restored(const char *path)
 {
     return owner.is_restored != NULL && owner.is_restored(owner.context, path);
+}
+
+void cairn_mapped_files_use_kept(bool (*find)(void *context, const char *path, uint64_t size, uint64_t modified_ns,
+                                              char copy[static CAIRN_PATH_BYTES]))
+{
+    owner.find_kept = find;
+}
+
+int cairn_mapped_files_open_kept(const char *path, uint64_t size, uint64_t modified_ns, int flags)
+{
+    char copy[CAIRN_PATH_BYTES];
+
+    if (owner.is_forced || owner.find_kept == NULL || !owner.find_kept(owner.context, path, size, modified_ns, copy)) {
+        return -1;
+    }
+    return open(copy, flags | O_CLOEXEC);
 }
 
 static cairn_status no_memory(cairn_error *error)
@@ -572,6 +590,13 @@ static cairn_status check_data(mapped_file *file, cairn_error *error)
     const bool may_be_forced = found == CAIRN_FILE_RETIMED || found == CAIRN_FILE_LONGER;
 
     if (found == CAIRN_FILE_SAME || (file->fd >= 0 && cairn_mapped_files_is_restored(file->path))) {
+        return CAIRN_OK;
+    }
+    const int kept = cairn_mapped_files_open_kept(file->path, saved.size, saved.modified_ns, O_RDONLY);
+
+    if (kept >= 0) {
+        cairn_close(&file->fd);
+        file->fd = kept;
         return CAIRN_OK;
     }
     file->is_forced = may_be_forced && owner.is_forced;

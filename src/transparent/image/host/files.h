@@ -3,6 +3,7 @@
 #ifndef CAIRN_IMAGE_HOST_FILES_H
 #define CAIRN_IMAGE_HOST_FILES_H
 
+#include "foundation/base/limits.h"
 #include "foundation/base/pack.h"
 #include "transparent/image/tree.h"
 
@@ -38,6 +39,11 @@ void cairn_mapped_files_take_back(cairn_tree_files *files);
  * differs from the image's description. This holds for all trees of the process. */
 void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
 bool cairn_mapped_files_is_restored(const char *path);
+/* The owner may also have a copy of an input that has changed. `find` gives the path of the one with
+ * this size and time. The second function opens that, or returns -1, as it always does with --force. */
+void cairn_mapped_files_use_kept(bool (*find)(void *context, const char *path, uint64_t size, uint64_t modified_ns,
+                                              char copy[static CAIRN_PATH_BYTES]));
+int cairn_mapped_files_open_kept(const char *path, uint64_t size, uint64_t modified_ns, int flags);
 /* As cairn_descriptors_force, which calls it. */
 void cairn_mapped_files_force(bool is_forced);
 

@@ -192,8 +192,7 @@ bool jn_is_software(const jn_sharing *sharing, const char *path)
                                         "/libcairn-agent.so", "/libcairn-remote.so"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(tops); i++) {
-        if (cairn_starts_with(path, tops[i]) &&
-            (sharing == NULL || !cairn_starts_with(sharing->workdirs[1], tops[i]))) {
+        if (cairn_starts_with(path, tops[i]) && !cairn_starts_with(sharing->workdirs[1], tops[i])) {
             return true;
         }
     }

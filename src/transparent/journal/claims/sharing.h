@@ -165,7 +165,7 @@ void jn_sharing_close(cairn_journal *journal);
 /* Whether the path is among those of the script's DIR through which the parts talk. */
 bool jn_sharing_owns(const jn_sharing *sharing, const char *path);
 /* Whether this unresolved path is of installed software, whose reads need no claim. It makes no
- * system call, and `sharing` may be NULL. */
+ * system call. */
 bool jn_is_software(const jn_sharing *sharing, const char *path);
 /* Whether a read of this resolved path needs one. It does below the working directory of this part
  * or of the script, and for any file that has changed since the run began. */

@@ -1,19 +1,22 @@
 #!/usr/bin/env bash
-# Repeated work never reads other bytes than it read the first time, unless it is forced.
+# Repeated work gets the bytes that it read the first time. Without a copy of them it is refused,
+# unless it is forced.
 # shellcheck disable=SC2016 # the jobs are scripts
 in_memory=yes
 readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/../../script/common.sh"
 
+export gate='gate() { : >"../state/at-$1"; until [ -e "../state/gate-$1" ]; do sleep 0.05; done; }'
+
 # A rank reads `early`, and after the first gate `late`.
 write_job <<'END'
-gate() { : >"../state/at-$1"; until [ -e "../state/gate-$1" ]; do sleep 0.05; done; }
+eval "$gate"
 [ "${OMPI_COMM_WORLD_RANK:-${PMI_RANK:-0}}" = "${1:-0}" ] || exit 0
-early=$(cat early)
+early=$(head -n 1 early)
 gate 1
-late=$(cat "${2:-late}")
-echo 1 >own && cat own ../state/site-packages/module >/dev/null
+late=$(head -n 1 "${2:-late}")
+echo 1 >own && cat own >/dev/null
 gate 2
 echo "result $early $late"
 END
@@ -25,6 +28,21 @@ begin_case() {
     give "$work" "$room/state"
 }
 
+# begin_bash LINES [OPTION...]: one rank runs them.
+begin_bash() {
+    begin_transparent -n 1 --interval off "${@:2}" -- bash -c "$gate; $1"
+}
+
+# make_large FILE: Cairn keeps no copy of it.
+make_large() {
+    truncate -s 17M "$1"
+}
+
+# overwrite FILE TEXT: the rest of the file stays.
+overwrite() {
+    echo "$2" 1<>"$1"
+}
+
 open_gate() {
     touch "$room/state/gate-$1"
 }
@@ -33,13 +51,19 @@ await_gate() {
     await "gate $1" test -e "$room/state/at-$1"
 }
 
+# has_rows PATTERN [COUNT]
 has_rows() {
-    [ "$(cat "$dir"/transparent/*/input-notes/host-* | grep -c "^2 [rt] .*[ /]$1 #")" -ge "$2" ]
+    [ "$(cat "$dir"/transparent/*/input-notes/host-* | grep -cE "$1")" -ge "${2:-1}" ]
 }
 
 # await_read FILE [COUNT]
 await_read() {
-    await "the row of $1" has_rows "$1" "${2:-1}"
+    await "the row of $1" has_rows "^[23] [rt] .*[ /]$1 #" "${2:-1}"
+}
+
+# await_digest FILE: of a large one.
+await_digest() {
+    await "the digest of $1" has_rows "^1 r .* $1 #"
 }
 
 # expect_refusal FILE: the command in the background ends so.
@@ -48,6 +72,14 @@ expect_refusal() {
     expect_code 66 "$what"
     expect_text "$err" "input file [^ ]*$1 has changed.* --force" "$what"
     expect_no_text "$out" result "$what"
+}
+
+# expect_end TEXT: of the command in the background.
+expect_end() {
+    open_gate 1 && open_gate 2
+    finish
+    expect_code 0 "$what"
+    expect_text "$out" "^result $1\$" "$what"
 }
 
 # expect_result TEXT [OPTION]: of `cairn resume`.
@@ -64,118 +96,214 @@ pass_snapshot() {
     take_snapshot
     open_gate 1
     await_gate 2
-    await_read late
 }
 
-begin_case "without a snapshot: a relaunch, a resume and a requeue are refused, and nothing is lost"
-command=(--script --interval off -- "$job")
+echo "--- with copies"
+
+begin_case "without a snapshot: a relaunch, a requeue and a resume get the old input and the old script"
+cp "$job" "$work/job.sh"
+command=(--script --interval off -- ./job.sh)
 begin_transparent "${command[@]}"
-await_read early
-echo new >"$work/early"
+await_gate 1
+echo next case >"$work/early"
+sed -i 's/"result/"other/' "$work/job.sh"
 kill_program 0
-expect_refusal early
-run_cairn resume "$dir"
-expect_code 66 "$what"
+await_read early 2
+must_kill "$(companion_of 0)"
+await_read early 3
+kill_job
 SLURM_JOB_ID=1 SLURM_RESTART_COUNT=1 begin_transparent "${command[@]}"
-expect_refusal early
-echo old >"$work/early"
+await_read early 4
+kill_job
+echo new >"$work/late"
+expect_result 'old new'
+expect_lines "$work/early" "$what" 'next case'
+[ -z "$(find "$dir" -name kept -path '*/input-notes/*')" ] || fail "$what: the finished run has its copies"
+
+begin_case "--spares: any rank gets its copy, even in a cache, and again after a further snapshot"
+begin_transparent -n 2 --spares 1 --interval off -- "$job" 1 ../state/.cache/late
+pass_snapshot
+echo new | tee "$work/early" "$room/state/.cache/late" >/dev/null
+rm "$room/state/gate-1"
+kill_program 1
+await_recoveries 1
+stop_by TERM
 expect_result 'old old'
 
-begin_case "what was read before the snapshot may change, and so may packages and the job's own files"
-begin_transparent -n 2 --interval off -- "$job" 1
-pass_snapshot
-echo new | tee "$work/early" "$room/state/site-packages/module" >/dev/null
-kill_program 1
-await_read late 2
-open_gate 2
-finish
-expect_code 0 "$what"
-expect_text "$out" '^result old old$' "$what"
-
-begin_case "what any rank has read since may not, even in a cache; --force holds for later relaunches"
-begin_transparent -n 2 --interval off -- "$job" 1 ../state/.cache/late
-pass_snapshot
-echo new >"$room/state/.cache/late"
-kill_program 1
-expect_refusal late
-begin_transparent --force -n 2 --interval off -- "$job" 1 ../state/.cache/late
-await_read late 2
-kill_program 1
-await_read late 3
-open_gate 2
-finish
-expect_code 0 "$what"
-expect_text "$out" '^result old new$' "$what"
-
-begin_case "a file that is read before and after the snapshot"
-begin_transparent -n 1 --interval off -- bash -c 'gate() { : >"../state/at-$1"; until [ -e "../state/gate-$1" ]; do sleep 0.05; done; }
-    for i in 1 2; do read -r line <early; gate "$i"; done'
-await_gate 1
-take_snapshot
-open_gate 1 && await_gate 2
-await_read early 2
+begin_case "each repeated open gets its version, and a further one the file as it is"
+begin_bash 'read -r a <early; read -r b <early; gate 0; read -r c <early; gate 1; read -r d <early
+    echo "result $a $b $c $d"'
+await_gate 0
+echo middle >"$work/early"
+open_gate 0 && await_gate 1
 echo new >"$work/early"
 kill_program 0
-expect_refusal early
+await_read early 6
+expect_end 'old old middle new'
 
-begin_case "an edit after the rollback ends the run when the file is read, also after a further snapshot"
-begin_transparent --script --interval off -- "$job"
+begin_case "a file that is replaced or gone looks as it did, also through the job's own link"
+chmod 640 "$work/early" && touch -d @1000000000 "$work/early"
+begin_bash 'ln -s late link; [ -r early ] && a=$(echo ea*) && b=$(stat -c "%s %a %Y" early) && cp early copy
+    read -r c <link; gate 1; echo "result $a $b $(cat copy) $c"'
+await_gate 1
+mv "$work/early" "$work/away" && rm "$work/late"
+kill_program 0
+expect_end 'early 4 640 1000000000 old old'
+[ ! -e "$work/early" ] || fail "$what: the removed file is back"
+
+begin_case "an edit after the rollback, and a removal that the job only looks for"
+begin_bash 'gate 1; a=$(stat -c %s early); read -r b <early; [ ! -e late ] || read -r c <late; gate 2
+    echo "$a $b $c" >result'
 pass_snapshot
 rm "$room/state/gate-1"
 kill_program 0
 await_text "$notes" 'restarted from snapshot'
-stop_by TERM
-echo new >"$work/late"
-run_cairn resume "$dir"
-expect_code 66 "$what"
-echo old >"$work/late"
-begin_transparent --script --interval off -- "$job"
-await_text "$notes" 'restarted from snapshot'
-echo new >"$work/late"
+echo longer >"$work/early"
 open_gate 1
-expect_refusal late
-echo old >"$work/late"
-expect_result 'old old'
-
-begin_case "a step of a script, whose program is replaced"
-cp "$job" "$work/solver"
-begin_transparent --script --interval off -- sh -c 'mpirun -n 1 ./solver </dev/null; true'
-await_read early
-echo '# rebuilt' >>"$work/solver"
-in_step 1 kill_program 0
+await_read early 2
+await_gate 2
+rm "$room/state/gate-1"
+kill_program 0
+await_text "$notes" 'restarted from snapshot' 3
+rm "$work/late"
+open_gate 1 && open_gate 2
 finish
-expect_code 66 "$what"
-expect_text "$err" 'input file solver has grown' "$what"
-expect_result 'old old' --force
+expect_code 0 "$what"
+expect_lines "$work/result" "$what" '4 old old'
 
-begin_case "a static program under a launcher, which opens its input for writing too"
+begin_case "a step gets an edited Python script and module, whose cache is that of the next case"
+echo 'value = "old"' >"$work/model.py"
+cat >"$work/main.py" <<'END'
+import model, os, time
+open("../state/at-1", "w").close()
+while not os.path.exists("../state/gate-1"):
+    time.sleep(0.05)
+print("result", model.value)
+END
+compile=(env -u PYTHONDONTWRITEBYTECODE -C "$work" /usr/bin/python3 -c 'import model')
+"${compile[@]}" && give "$work"
+begin_transparent --script --interval off -- sh -c 'mpirun -n 1 /usr/bin/python3 main.py </dev/null; true'
+await_gate 1
+echo 'value = "the next"' >"$work/model.py" && "${compile[@]}"
+echo 'print("result of another")' >"$work/main.py"
+in_step 1 kill_program 0
+expect_end old
+
+begin_case "files that are open or mapped at the snapshot, one of them for writing too"
+yes old | head -c 2M | tee "$work/late" >"$work/mapped"
+begin_transparent -n 1 --interval off -- /usr/bin/python3 -c 'import mmap, os, time
+files = open("early", "r+b", 0), open("late", "rb", 0)
+with open("mapped", "rb") as file:
+    mapped = mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)
+while not os.path.exists("../state/gate-1"):
+    time.sleep(0.05)
+print("result", *(file.read(3).decode() for file in (*files, mapped)))'
+await_digest late && await_digest mapped
+stop_by TERM
+echo new | tee "$work"/{early,late,mapped} >/dev/null
+expect_result 'old old old'
+expect_lines "$work/early" "$what" new
+
+begin_case "a write to such a copy makes the run inexact"
+begin_bash 'exec 3<>early; gate 1; echo written >&3'
+await_gate 1
+echo new >"$work/early"
+kill_program 0
+open_gate 1
+finish
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .*/input-notes/kept/' "$what"
+expect_lines "$work/early" "$what" new
+
+begin_case "a static program under a launcher, which would create its input if that were gone"
 if cc -static -x c -o "$work/static" - 2>/dev/null <<'END'; then
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
-int main(void) { close(open("early", O_RDONLY)); close(open("late", O_RDWR)); pause(); }
+int main(void)
+{
+    char early[4] = "", late[4] = "";
+    read(open("early", O_RDONLY), early, 3);
+    read(open("late", O_RDWR | O_CREAT, 0666), late, 3);
+    while (access("../state/gate-1", F_OK) != 0)
+        usleep(50000);
+    printf("result %s %s\n", early, late);
+}
 END
     begin_transparent -n 1 --interval off -- ./static
-    await_read early
     await_read late
-    echo new >"$work/late"
+    echo new >"$work/early" && rm "$work/late"
     kill_program 0
-    expect_refusal late
+    expect_end 'old old'
 else
     left_out "a static program: none can be linked"
 fi
 
-begin_case "a deck that is open for writing too keeps its bytes if it is replaced, and is refused if it is overwritten"
-printf 'old\nold\n' >"$work/early"
-begin_transparent -n 1 --interval off -- bash -c 'exec 3<>early; read -r first <&3
-    until [ -e ../state/gate-1 ]; do sleep 0.05; done; read -r second <&3; echo "result $first $second"'
-await_read early
-stop_by TERM
-printf 'new\nnew\n' >"$work/early"
+echo "--- without copies"
+
+begin_case "a large input: a relaunch and a resume are refused, and nothing is lost"
+make_large "$work/early"
+begin_transparent --script --interval off -- "$job"
+await_digest early
+overwrite "$work/early" new
+kill_program 0
+expect_refusal early
 run_cairn resume "$dir"
 expect_code 66 "$what"
-expect_text "$err" 'early has changed since the snapshot' "$what"
-sed -i s/new/next/ "$work/early"
+overwrite "$work/early" old
 expect_result 'old old'
-expect_lines "$work/early" "$what" next next
+
+begin_case "one that was read before the snapshot may change; --force holds for later relaunches"
+make_large "$work/early" && make_large "$work/late"
+begin_transparent -n 2 --interval off -- "$job" 1
+pass_snapshot
+overwrite "$work/early" new && overwrite "$work/late" new
+kill_program 1
+expect_refusal late
+expect_no_text "$err" 'one of 2' "$what"
+begin_transparent --force -n 2 --interval off -- "$job" 1
+await "the read" has_rows '^3 r .* late #' 2
+kill_program 1
+expect_end 'old new'
+
+begin_case "an edit after the rollback ends the run before the file is read"
+make_large "$work/late"
+begin_transparent --script --interval off -- "$job"
+pass_snapshot
+await_digest late
+rm "$room/state/gate-1"
+kill_program 0
+await_text "$notes" 'restarted from snapshot'
+overwrite "$work/late" new
+open_gate 1
+expect_refusal late
+overwrite "$work/late" old
+expect_result 'old old'
+
+begin_case "a file that was opened too often to count"
+begin_bash 'for i in {1..70}; do read -r line <early; done; gate 1; echo "result $line"'
+await_gate 1
+echo new >"$work/early"
+kill_program 0
+expect_refusal early
+
+begin_case "a package that another process has read before the snapshot"
+begin_bash 'for i in 1 2; do cat ../state/site-packages/module; gate "$i"; done'
+pass_snapshot
+await "the row of the packages" has_rows '^2 g '
+echo new >"$room/state/site-packages/module"
+kill_program 0
+expect_refusal module
+
+begin_case "a step whose executable is rebuilt"
+cp /bin/bash "$work/solver"
+begin_transparent --script --interval off -- sh -c "mpirun -n 1 ./solver $job </dev/null; true"
+await_gate 1
+cp /bin/bash "$work/rebuilt" && echo >>"$work/rebuilt" && mv "$work/rebuilt" "$work/solver"
+in_step 1 kill_program 0
+finish
+expect_code 66 "$what"
+expect_text "$err" 'input file solver has' "$what"
+expect_result 'old old' --force
 
 report

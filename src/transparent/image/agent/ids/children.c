@@ -3,7 +3,6 @@
  * status. */
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/pause.h"
-#include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/sent.h"
 #include "transparent/image/time_limit.h"
 
@@ -115,7 +114,6 @@ static int spawn(__typeof__(&posix_spawn) next, unsigned kind, int *child, const
         return ENOSYS;
     }
     cairn_pause_before_exec(path, (kind & SEARCHES) != 0);
-    cairn_reads_note_code(path);
     shield(&attributes, path, (kind & SEARCHES) != 0);
     environment = CAIRN_WITH_LIBRARIES(environment);
     cairn_before_child();

@@ -90,13 +90,13 @@ const char *cairn_paths_translate(const char *path, char buffer[static CAIRN_PRO
 
 /* ---------------------------------------------------------------- opening */
 
-static int note_opened(int fd, int directory, const char *path, int flags)
+static int note_opened(int fd, int directory, const char *path, int flags, bool has_passed)
 {
     if (fd >= 0 && (flags & (O_ACCMODE | O_PATH)) == O_RDONLY) {
         cairn_proc_correct(fd, path);
     }
     if (fd >= 0 && (flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
-        cairn_reads_opened(directory, path);
+        cairn_reads_opened(directory, path, has_passed);
     }
     return fd;
 }
@@ -104,9 +104,11 @@ static int note_opened(int fd, int directory, const char *path, int flags)
 static int open_at(int directory, const char *path, int flags, mode_t mode)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
-    const int fd = cairn_opens_at(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+    bool has_passed = false;
+    const int fd =
+        cairn_opens_at(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode, &has_passed);
 
-    return note_opened(fd, directory, path, flags);
+    return note_opened(fd, directory, path, flags, has_passed);
 }
 
 static bool needs_mode(int flags)
@@ -159,13 +161,13 @@ WRAPPER(int, openat2, int directory, const char *path, const struct open_how *ho
     const char *now = translate(path, (fields[0] & O_NOFOLLOW) == 0 && fields[2] == 0, buffer);
     const int fd =
         CAIRN_NEXT_OR((int)syscall(CAIRN_SYS_OPENAT2, directory, now, how, bytes), openat2, directory, now, how, bytes);
-    return note_opened(fd, directory, path, (int)fields[0]);
+    return note_opened(fd, directory, path, (int)fields[0], false);
 }
 
-static FILE *note_stream(FILE *stream, const char *path, const char *mode)
+static FILE *note_stream(FILE *stream, const char *path, const char *mode, bool has_passed)
 {
     if (stream != NULL && path != NULL && (mode[0] == 'r' || (mode[0] == 'a' && strchr(mode, '+') != NULL))) {
-        cairn_reads_opened(AT_FDCWD, path);
+        cairn_reads_opened(AT_FDCWD, path, has_passed);
     }
     return stream;
 }
@@ -174,16 +176,17 @@ static FILE *note_stream(FILE *stream, const char *path, const char *mode)
     WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode);                      \
+        bool has_passed = false; \
+        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode, &has_passed);                      \
         if (stream != NULL && mode[0] == 'r') {                                                                        \
             cairn_proc_correct(fileno(stream), path);                                                                  \
         }                                                                                                              \
-        return note_stream(stream, path, mode);                                                                        \
+        return note_stream(stream, path, mode, has_passed);                                                                        \
     }                                                                                                                  \
     WRAPPER(FILE *, reopen, const char *path, const char *mode, FILE *stream)                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        return note_stream(CAIRN_NEXT(reopen)(translate(path, true, buffer), mode, stream), path, mode);               \
+        return note_stream(CAIRN_NEXT(reopen)(translate(path, true, buffer), mode, stream), path, mode, false);               \
     }
 
 WRAP_FOPEN(fopen, freopen)

@@ -1,6 +1,6 @@
-/* The filter stops opens for reading, since a program may have no agent to report them, and the
- * steps of a script may have to wait for them. Those of an agent pass while the journal's table says
- * that it has no use for them (image/grants.h). */
+/* The filter stops opens for reading, so that the owner can count them and keep the files, and since
+ * the steps of a script may have to wait for them. Those of an agent pass while the journal's table
+ * says that it has no use for them (image/grants.h). */
 #include "transparent/image/agent/reads/reads.h"
 
 #include "transparent/image/agent/pause.h"
@@ -20,7 +20,15 @@ static bool is_watched_path(const char *path)
 /* A library between the agent and the C library must see all opens. */
 static bool may_pass(const char *path)
 {
-    return CAIRN_NEXT(openat) == CAIRN_NEXT_VERSION(openat, CAIRN_ARCH_GLIBC("2.4")) && cairn_grants_admit_read(path);
+    if (CAIRN_NEXT(openat) != CAIRN_NEXT_VERSION(openat, CAIRN_ARCH_GLIBC("2.4"))) {
+        return false;
+    }
+    const uint64_t admitted = cairn_grants_admit_read(path);
+
+    if (admitted == CAIRN_ADMITS_SOME_READS) {
+        return cairn_read_is_of_software(path) || cairn_reads_is_frequent(path);
+    }
+    return admitted == CAIRN_ADMITS_ALL_READS;
 }
 
 /* Returns the kernel's result, or CAIRN_NOT_MADE. */
@@ -40,7 +48,7 @@ static long open_unseen(int directory, const char *path, int flags)
     return result;
 }
 
-int cairn_opens_at(int directory, const char *path, int flags, mode_t mode)
+int cairn_opens_at(int directory, const char *path, int flags, mode_t mode, bool *has_passed)
 {
     long result = CAIRN_NOT_MADE;
 
@@ -48,11 +56,13 @@ int cairn_opens_at(int directory, const char *path, int flags, mode_t mode)
         cairn_pause_before_open(path);
         result = open_unseen(directory, path, flags);
     }
+    *has_passed = result != CAIRN_NOT_MADE;
     return result == CAIRN_NOT_MADE ? CAIRN_NEXT(openat)(directory, path, flags, mode)
                                     : (int)cairn_agent_result(result);
 }
 
-FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode)
+FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode,
+                         bool *has_passed)
 {
     const bool is_plain = mode[0] == 'r' && mode[1 + strspn(mode + 1, "bte")] == '\0';
     const bool is_of_library = next == CAIRN_NEXT_VERSION(fopen, CAIRN_ARCH_GLIBC("2.2.5"));
@@ -60,6 +70,7 @@ FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *
     const bool is_candidate = is_plain && is_of_library && is_watched_path(path);
     const long fd = is_candidate ? open_unseen(AT_FDCWD, path, flags) : CAIRN_NOT_MADE;
 
+    *has_passed = fd != CAIRN_NOT_MADE;
     if (fd == CAIRN_NOT_MADE) {
         return next(path, mode);
     }

@@ -19,6 +19,8 @@
 
 /* The hashes of paths that the owner knows. It drops the repetitions that pass. */
 static _Atomic uint64_t recent[RECENT_PATHS];
+/* The same for paths that this process has opened, with their counts in the lowest byte. */
+static _Atomic uint64_t counts[RECENT_PATHS];
 static _Atomic uint64_t cuts; /* is part of each hash, so that a cut outdates them all */
 
 /* Threads that fill it at once write the same. */
@@ -68,7 +70,7 @@ static void ring(cairn_reads *reads)
 }
 
 /* Returns false if no slot is free. A restore brings other slots, so no cut may come in between. */
-static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t length, uint64_t time)
+static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t length, uint64_t time, uint8_t full)
 {
     const bool is_short = prefix + length < CAIRN_READ_SHORT_BYTES;
     const uint32_t count = is_short ? CAIRN_READS_SHORT : CAIRN_READS_LONG;
@@ -87,7 +89,7 @@ static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t leng
             (void)*(volatile uint64_t *)slot.time; /* unlike a write, this maps many pages at once */
             *slot.time = time;
             memcpy(mempcpy(slot.path, working.path, prefix), path, length + 1);
-            atomic_store_explicit(&reads->states[index], CAIRN_READ_FULL, memory_order_release);
+            atomic_store_explicit(&reads->states[index], full, memory_order_release);
         }
         if (is_put && first % CAIRN_READS_PER_BELL == CAIRN_READS_PER_BELL - 1) {
             ring(reads);
@@ -97,8 +99,16 @@ static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t leng
     return is_put;
 }
 
-/* With `time` NULL the file has just been opened. */
-static void note(cairn_reads *reads, const char *path, const uint64_t *time)
+/* Not by the program's clock_gettime, which a library such as libfaketime may have replaced. */
+static uint64_t wall_time(void)
+{
+    struct timespec now = {0};
+
+    (void)CAIRN_NEXT(clock_gettime)(CLOCK_REALTIME, &now);
+    return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
+}
+
+static void note(cairn_reads *reads, const char *path, bool has_passed)
 {
     const bool is_relative = path[0] != '/';
 
@@ -107,27 +117,18 @@ static void note(cairn_reads *reads, const char *path, const uint64_t *time)
     }
     const size_t prefix = is_relative ? working.length : 0;
     const size_t length = strlen(path);
-    const uint64_t hash = XXH3_64bits(path, length) + cuts + (is_relative ? working.hash : 0);
+    const uint64_t hash = XXH3_64bits(path, length) + (2 * cuts) + has_passed + (is_relative ? working.hash : 0);
 
     if (recent[hash % RECENT_PATHS] == hash || prefix + length >= CAIRN_READ_LONG_BYTES) {
         return;
     }
-    const uint64_t opened = time != NULL ? *time : cairn_reads_now();
+    const uint64_t opened = wall_time();
 
-    while (!put(reads, prefix, path, length, opened)) {
+    while (!put(reads, prefix, path, length, opened, has_passed ? CAIRN_READ_PASSED : CAIRN_READ_FULL)) {
         ring(reads);
         cairn_system_nap();
     }
     atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_release);
-}
-
-/* Not by the program's clock_gettime, which a library such as libfaketime may have replaced. */
-uint64_t cairn_reads_now(void)
-{
-    struct timespec now = {0};
-
-    (void)CAIRN_NEXT(clock_gettime)(CLOCK_REALTIME, &now);
-    return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
 }
 
 /* Only the kernel knows where a descriptor leads. Returns the length of the path, or 0. */
@@ -171,36 +172,41 @@ static size_t name_directory(int fd, uint64_t now, char path[static CAIRN_READ_L
     return length;
 }
 
-static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name)
+static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name,
+                                                 bool has_passed)
 {
     char path[CAIRN_READ_LONG_BYTES];
-    const uint64_t now = cairn_reads_now();
-    const size_t length = name_directory(directory, now, path);
+    const size_t length = name_directory(directory, wall_time(), path);
 
     if (length > 0 && length + 1 + strlen(name) < sizeof path) {
         (void)stpcpy(stpcpy(path + length, length > 1 ? "/" : ""), name);
-        note(reads, path, &now);
+        note(reads, path, has_passed);
     }
 }
 
-void cairn_reads_opened(int directory, const char *path)
+void cairn_reads_opened(int directory, const char *path, bool has_passed)
 {
     cairn_reads *const reads = find_reads();
 
     if (reads != NULL && (directory == AT_FDCWD || path[0] == '/')) {
-        note(reads, path, NULL);
+        note(reads, path, has_passed);
     } else if (reads != NULL) {
-        note_below(reads, directory, path);
+        note_below(reads, directory, path, has_passed);
     }
 }
 
-void cairn_reads_note(const char *path, uint64_t time)
+/* A count that is lost only makes the journal see more opens. */
+bool cairn_reads_is_frequent(const char *path)
 {
-    cairn_reads *const reads = find_reads();
+    const uint64_t place = path[0] != '/' ? working.changes : 0;
+    const uint64_t hash = XXH3_64bits_withSeed(path, strlen(path), (cuts << 32U) + place);
+    const uint64_t known = counts[hash % RECENT_PATHS];
+    const uint64_t count = known >> 8U == hash >> 8U ? known & UINT8_MAX : 0;
 
-    if (reads != NULL && path[0] != '\0') {
-        note(reads, path, &time);
+    if (count < CAIRN_READS_COUNTED) {
+        counts[hash % RECENT_PATHS] = (hash >> 8U << 8U) + count + 1;
     }
+    return count >= CAIRN_READS_COUNTED;
 }
 
 void cairn_reads_forget(void)
@@ -208,13 +214,17 @@ void cairn_reads_forget(void)
     cuts++;
 }
 
-void cairn_reads_note_code(const char *name)
+/* The journal sees each execve and each library. But the kernel opens a script's interpreter itself, and
+ * names it in the first argument. */
+__attribute__((constructor)) static void note_interpreter(void)
 {
-    cairn_reads *const reads = find_reads();
+    const int error_number = errno;
+    const char *const name = program_invocation_name;
 
-    if (reads != NULL && name != NULL && cairn_is_readable(name, 1) && strchr(name, '/') != NULL) {
-        note(reads, name, NULL);
+    if (name != NULL && strchr(name, '/') != NULL) {
+        cairn_reads_opened(AT_FDCWD, name, false);
     }
+    errno = error_number;
 }
 
 CAIRN_WRAPPER int chdir(const char *path)

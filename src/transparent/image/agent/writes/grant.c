@@ -228,21 +228,22 @@ static bool is_in_container(void)
     return holder != 0;
 }
 
-bool cairn_grants_admit_read(const char *path)
+uint64_t cairn_grants_admit_read(const char *path)
 {
     if (!is_mapped) {
         cairn_grants_miss(true);
-        return false;
+        return CAIRN_ADMITS_NO_READS;
     }
     const cairn_grants *now = table;
+    const uint64_t admitted = now->admits_reads;
 
-    if (now->admits_reads == 0 || is_in_container()) {
-        return false;
+    if (admitted == CAIRN_ADMITS_NO_READS || is_in_container()) {
+        return CAIRN_ADMITS_NO_READS;
     }
     const char *slash = strrchr(path, '/');
     const char *base = slash != NULL ? slash + 1 : path;
 
-    return strcmp(base, now->watched[0]) != 0 && strcmp(base, now->watched[1]) != 0;
+    return strcmp(base, now->watched[0]) != 0 && strcmp(base, now->watched[1]) != 0 ? admitted : CAIRN_ADMITS_NO_READS;
 }
 
 unsigned cairn_grant_find(uint64_t device, uint64_t inode)

@@ -63,8 +63,9 @@ void cairn_grants_advance(void);
 void cairn_grants_miss(bool is_file);
 /* Where a write that passes this output gate is to be noted. NULL: that is not mapped yet. */
 volatile cairn_direct_progress *cairn_grants_progress(unsigned gate);
-/* Whether an open of this path for reading may pass, until the next cut. The path is readable. */
-bool cairn_grants_admit_read(const char *path);
+/* Which opens of this path for reading may pass until the next cut, as a CAIRN_ADMITS value. The path
+ * is readable. */
+uint64_t cairn_grants_admit_read(const char *path);
 /* Returns the index of a file's grant, or CAIRN_GRANTS. */
 unsigned cairn_grant_find(uint64_t device, uint64_t inode);
 /* Makes the write and counts it, or returns CAIRN_NOT_MADE. */
