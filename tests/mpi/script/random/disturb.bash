@@ -60,14 +60,15 @@ start() {
     launch "$(redirections "$1")" run "${options[@]}" --grace "$patience" -- ./job.sh
 }
 
-# resume WAY: by the repeated command with `>` or `>>`, or by `cairn resume` without a redirection.
+# resume WAY [OPTION]: by the repeated command with `>` or `>>`, or by `cairn resume` without a
+# redirection.
 resume() {
     case $1 in
     overwriting) start '>' ;;
     appending) start '>>' ;;
     terminal | pipe)
         "open_$1"
-        launch '>&8 8>&-' resume
+        launch '>&8 8>&-' resume "${@:2}"
         exec 8>&-
         ;;
     esac

@@ -184,7 +184,7 @@ op_remove_directory() {
 
 op_list() {
     [ -z "$background" ] && make_hold || return
-    emit "find . -printf '%p %y\\n'$hold | sort | cksum"
+    emit "find . -name hazard -prune -o -printf '%p %y\\n'$hold | sort | cksum"
 }
 
 # --- the shell ---
@@ -347,14 +347,17 @@ add_plain_operations() {
 # Sets $script, $gate_order and $script_status. The last gate, `end`, is not in $gate_order: it
 # keeps the script from finishing during a disturbance.
 generate_script() {
-    local options steps_left gates_left
+    local options steps_left gates_left hazard_at
     choose options 'set -u' 'set -u' 'set -euo pipefail'
     choose script_status 0 0 0 3
     choose steps_left 0 1 1 1 2
     choose gates_left 3 4 5
     ! one_in 3 || has_input=yes
+    choose hazard none random edit edit large obstacle
+    choose hazard_at 1 2 3
     emit '#!/bin/bash' "$options" 'top=$PWD' '. ./functions.sh'
     for (( ; gates_left > 0; gates_left--)); do
+        [ "$gates_left" -ne "$hazard_at" ] || add_hazard
         add_plain_operations
         draw "$gates_left"
         if [ "$drawn" -lt "$steps_left" ]; then
@@ -372,6 +375,7 @@ generate_script() {
 # write_case DIRECTORY: the script, and the files that it begins with.
 write_case() {
     printf '%s\n' "${script[@]}" >"$1/job.sh" && chmod +x "$1/job.sh"
+    write_hazard_files "$1"
     seq 100 >"$1/input"
     seq -f 'row %g' 12000 >"$1/table" # more than a pipe holds
     seq -f 'word%g' 100 >"$1/words"

@@ -26,7 +26,12 @@ plan_resume() {
         # A file outside the directory belongs to the old place, unless the command names it.
         [[ $output_name != ../* || $way == overwriting ]] || way=appending
     fi
-    add_action resume "$way" || plan+=('resume appending')
+    # After an edit, the repeated command would mean the new case.
+    if [[ $hazard == @(edit|large) ]]; then
+        plan+=('resume pipe')
+    else
+        add_action resume "$way" || plan+=('resume appending')
+    fi
 }
 
 # plan_disturbance GATE
@@ -79,9 +84,10 @@ generate_plan() {
     options=("$mode" --interval "$interval")
     ! one_in 6 || options+=(--incremental)
     choose output_name job.out job.out ../outside.out
+    [[ $hazard != @(edit|large|obstacle) ]] || output_name=job.out # `cairn resume` may follow a move
     choose errors separate separate merged
     for at in "${gate_order[@]}"; do
-        plan_gate "$at"
+        plan_hazard "$at" || plan_gate "$at"
     done
     plan+=('release end')
 }

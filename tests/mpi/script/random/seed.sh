@@ -12,6 +12,8 @@
 . "$(dirname "$0")/plan.bash"
 # shellcheck source=tests/mpi/script/random/disturb.bash
 . "$(dirname "$0")/disturb.bash"
+# shellcheck source=tests/mpi/script/random/hazards.bash
+. "$(dirname "$0")/hazards.bash"
 
 seed=$1
 gates=$room/gates
@@ -53,7 +55,7 @@ prepare() {
 # script that starts from the beginning after a move puts the new place into its links.
 describe_files() (
     cd "$work" || exit
-    tree=(find . '(' -path "./${dir##*/}" -o -path "./$output_name" ')' -prune -o)
+    tree=(find . '(' -path "./${dir##*/}" -o -path "./$output_name" -o -path ./hazard ')' -prune -o)
     "${tree[@]}" -printf '%p %y %m %i %l\n' | sort | sed -E 's|/places/[0-9]+/|/places/first/|' |
         awk '{ if (!($4 in first)) first[$4] = $1; $4 = first[$4]; print }'
     "${tree[@]}" -type f -print | sort | xargs cksum
@@ -65,7 +67,7 @@ describe_output() {
         grep -av '^cairn: ' "$work/$output_name"
     else
         cat "$work/$output_name"
-    fi
+    fi | mask_random
 }
 
 describe_errors() {
@@ -112,12 +114,18 @@ generate_script
 generate_plan
 run_plainly
 run_disturbed
-expect_code "$script_status" "seed $seed"
+if is_inexact; then
+    history+=('(not exact)')
+else
+    expect_code "$script_status" "seed $seed"
+    expect_same "the output" "$room/plain.output" <(describe_output)
+    expect_one_computation
+fi
+expect_deck_untouched
 expect_same "the files" "$room/plain.files" <(describe_files)
-expect_same "the output" "$room/plain.output" <(describe_output)
 expect_same "standard error" "$room/plain.errors" <(describe_errors)
 expect_old_places_untouched
 expect_none_left "seed $seed"
-echo "seed $seed: $(printf '%s\n' "${history[@]}" | grep -Ev '^(await_gate|release|linger) ' |
+echo "seed $seed, hazard $hazard: $(printf '%s\n' "${history[@]}" | grep -Ev '^(await_gate|release|linger) ' |
     paste -sd, | sed 's/,/, /g')"
 report
