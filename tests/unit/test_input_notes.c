@@ -197,7 +197,8 @@ static void only_a_closed_output_is_compared(void)
 
     begin();
     for (size_t i = 0; i < CAIRN_COUNT_OF(rows); i++) {
-        const cairn_note_origin origin = {rows[i].host, rows[i].writer, 0, 0, rows[i].second * 1000000000};
+        const cairn_note_origin origin = {
+            .host = rows[i].host, .writer = rows[i].writer, .time_ns = rows[i].second * 1000000000};
 
         cairn_input_notes_add(&notes,
                               &(cairn_input_note){rows[i].kind, {.size = rows[i].size}, rows[i].name, NULL, origin});

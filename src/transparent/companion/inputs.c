@@ -44,8 +44,8 @@
 #define RINGING_SLOT  (CAIRN_READS_PER_BELL - 1) /* the agent that gets it rings the bell */
 #define DECK_BYTES    ((uint64_t)1 << 20)
 
-#define COUNTED_MAX   4096 /* reads of all files between two cuts */
-#define SYNC_SECONDS  1.0  /* the least time for which the rows of counted reads stay unsynced */
+#define COUNTED_MAX  512 /* reads of all files between two cuts */
+#define SYNC_SECONDS 1.0 /* the least time for which the rows of counted reads stay unsynced */
 
 /* Why a path is queued. */
 typedef enum report {
@@ -86,23 +86,24 @@ struct cairn_inputs {
     jn_table packages;         /* the rows of packages that this host had when the rank came to its first */
     bool has_packages;
     uint64_t packages_noted; /* the attempt of its last PACKAGES row, plus 1 */
-    atomic_uint waiters; /* for `examining`, which the thread leaves to them */
+    atomic_uint waiters;     /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
     jn_table written, appended, decks; /* names */
     jn_table rewritten;                /* those of `written` that existed before */
+    jn_table fresh;                    /* the names that were written since the last cut */
     jn_table modes, inodes;            /* the names of such rows */
     jn_table seen;                     /* the reports of each path that were queued since the last cut */
     jn_table counted;                  /* names that have had such a read since the rollback */
     jn_table counts;                   /* by name, since the last cut */
     uint32_t count_of_all;
-    double sync_due;         /* 0: no counted read waits for that */
-    cairn_pending pending;   /* only `is_made` changes while a program runs */
-    jn_table measured;       /* by name, the index in `facts` plus 1 */
+    double sync_due;       /* 0: no counted read waits for that */
+    cairn_pending pending; /* only `is_made` changes while a program runs */
+    jn_table measured;     /* by name, the index in `facts` plus 1 */
     cairn_file_facts *facts;
     size_t fact_count, fact_capacity;
-    uint32_t bell;                     /* its count when the slots were last emptied */
+    uint32_t bell; /* its count when the slots were last emptied */
     opened_file *queue;
     size_t first, count, capacity;
     bool dozes; /* the thread waits for the bell; `reads` is not NULL then */
@@ -160,14 +161,20 @@ static void clear(jn_table *set)
 
 /* ---------------------------------------------------------------- writes */
 
-static bool is_written(const cairn_inputs *inputs, const char *name)
+/* Whether the set has the name, or a directory above it. */
+static bool covers(const jn_table *set, const char *name)
 {
     for (size_t length = strlen(name); length > 0; length--) {
-        if ((name[length] == '\0' || name[length] == '/') && contains(&inputs->written, name, length)) {
+        if ((name[length] == '\0' || name[length] == '/') && contains(set, name, length)) {
             return true;
         }
     }
     return false;
+}
+
+static bool is_written(const cairn_inputs *inputs, const char *name)
+{
+    return covers(&inputs->written, name);
 }
 
 static void read_foreign(cairn_inputs *inputs)
@@ -240,6 +247,9 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
                              path);
     }
     (void)pthread_mutex_lock(&inputs->lock);
+    if (!covers(&inputs->fresh, name)) {
+        insert(&inputs->fresh, name);
+    }
     if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
         insert(&inputs->written, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
@@ -407,6 +417,14 @@ static bool describe(cairn_inputs *inputs, const char *path, cairn_input_note *n
     return true;
 }
 
+static void keep(cairn_inputs *inputs, const char *path, const cairn_input_note *note)
+{
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool is_own = is_written(inputs, note->target);
+    (void)pthread_mutex_unlock(&inputs->lock);
+    cairn_kept_add(&inputs->notes, note, path, is_own);
+}
+
 /* A link may be the job's own, so its target gets a row too. The caller holds `lock`. */
 static void add_read(cairn_inputs *inputs, cairn_input_note note)
 {
@@ -526,7 +544,8 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
     char sources[2][CAIRN_PATH_BYTES];
     char names[2][CAIRN_PATH_BYTES];
     const char *const source = opens ? source_of(path, sources[0]) : path;
-    const char *const target = cairn_input_name_of(&inputs->notes, opens ? source_of(real, sources[1]) : real, names[1]);
+    const char *const target =
+        cairn_input_name_of(&inputs->notes, opens ? source_of(real, sources[1]) : real, names[1]);
     const char *const given = cairn_input_name_given(&inputs->notes, source, names[0]);
     const char *const name = given != NULL ? given : target;
 
@@ -538,7 +557,7 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
         read = cairn_pending_last(&inputs->pending, name);
         read = read != NULL ? read : cairn_pending_last(&inputs->pending, target);
     }
-    const bool is_given = read != NULL && read->is_given && !is_written(inputs, read->row.target);
+    const bool is_given = read != NULL && read->is_given && !covers(&inputs->fresh, read->row.target);
     (void)pthread_mutex_unlock(&inputs->lock);
 
     if (!is_given || is_unchanged(inputs, read)) {
@@ -625,7 +644,7 @@ static report count_read(cairn_inputs *inputs, const char *path, cairn_input_not
     if (is_small && !describe(inputs, path, &note)) {
         return REPORT_SEEN;
     }
-    cairn_kept_add(&inputs->notes, &note, path);
+    keep(inputs, path, &note);
     if (note.name[0] == '/') {
         set_place(inputs, path, &note);
     }
@@ -635,7 +654,7 @@ static report count_read(cairn_inputs *inputs, const char *path, cairn_input_not
     return is_small ? REPORT_SEEN : REPORT_LARGE;
 }
 
-bool cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes)
+cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes)
 {
     char source[CAIRN_PATH_BYTES];
     char paths[2][CAIRN_PATH_BYTES];
@@ -643,33 +662,34 @@ bool cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool execute
                              .origin.way = CAIRN_WAY_COUNTED | (executes ? CAIRN_WAY_EXECUTED : 0U)};
 
     if (cairn_place_is_system(inputs->notes.workdir, path)) {
-        return true;
+        return CAIRN_READ_GOES_ON;
     }
     if (access(path, R_OK) != 0) {
-        return miss(inputs, path);
+        return miss(inputs, path) ? CAIRN_READ_GOES_ON : CAIRN_READ_HALTS;
     }
     if (cairn_place_is_package(path) || !locate(inputs, source_of(path, source), paths, &note)) {
         leave_to_thread(inputs, path, REPORT_UNCOUNTED);
-        return true;
+        return CAIRN_READ_GOES_ON;
     }
     (void)pthread_mutex_lock(&inputs->lock);
-    const bool is_own = is_written(inputs, note.target);
-    cairn_pending_read *read = is_own ? NULL : find_pending(inputs, note.name, note.target);
-    const bool is_counted = !is_own && (may_count(inputs, note.name) || read != NULL);
+    const bool rolls_back = covers(&inputs->fresh, note.target);
+    cairn_pending_read *read = rolls_back ? NULL : find_pending(inputs, note.name, note.target);
+    const bool is_counted = !rolls_back && (may_count(inputs, note.name) || read != NULL);
+    const bool has_enough = inputs->count_of_all >= COUNTED_MAX;
     (void)pthread_mutex_unlock(&inputs->lock);
 
     if (read != NULL && !is_unchanged(inputs, read)) {
         if (executes && read->is_given && cairn_kept_starts_alike(&inputs->notes, &read->row, paths[1])) {
             repeat_with_copy(inputs, read);
-            return true;
+            return CAIRN_READ_GOES_ON;
         }
         if (!confirm(inputs, read)) {
-            return false;
+            return CAIRN_READ_HALTS;
         }
         read = NULL;
     }
     leave_to_thread(inputs, path, is_counted ? count_read(inputs, paths[1], note, read) : REPORT_UNCOUNTED);
-    return true;
+    return has_enough ? CAIRN_READ_IS_ENOUGH : CAIRN_READ_GOES_ON;
 }
 
 /* ---------------------------------------------------------------- reads that the thread notes */
@@ -728,7 +748,7 @@ static void measure_large(cairn_inputs *inputs, const char *path, cairn_input_no
         return;
     }
     note.origin.mode = about.st_mode & ALLPERMS;
-    cairn_kept_add(&inputs->notes, &note, path);
+    keep(inputs, path, &note);
     if (note.name[0] == '/') {
         set_place(inputs, path, &note);
     }
@@ -789,7 +809,7 @@ static void examine(cairn_inputs *inputs, opened_file file)
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 
-    if (is_own || is_counted) {
+    if ((is_own && file.why != REPORT_LARGE) || is_counted) {
         return;
     }
     if (file.why == REPORT_LARGE) {
@@ -956,6 +976,7 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
     }
     clear(&inputs->seen);
     clear(&inputs->counts);
+    clear(&inputs->fresh);
     inputs->count_of_all = 0;
     inputs->reader.attempt = attempt;
     (void)pthread_mutex_unlock(&inputs->lock);
@@ -1060,7 +1081,7 @@ bool cairn_inputs_find_version(cairn_inputs *inputs, const char *path, uint64_t 
         if ((row->origin.way & CAIRN_WAY_COUNTED) != 0 && row->facts.size == size &&
             row->facts.modified_ns == modified_ns) {
             (void)cairn_kept_path(&inputs->notes, row, copy);
-            return !cairn_manifest_is_written(list, name) && cairn_kept_verify(&inputs->notes, row);
+            return !cairn_manifest_may_have_rewritten(list, row) && cairn_kept_verify(&inputs->notes, row);
         }
     }
     return false;

@@ -48,7 +48,7 @@ cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, ca
 /* Whether that has failed. */
 bool cairn_inputs_have_conflict(const cairn_inputs *inputs);
 /* These three are the journal's before_read, find_kept and list_kept. */
-bool cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes);
+cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes);
 cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path, const char *real, bool opens,
                                          char copy[static CAIRN_PATH_BYTES]);
 void cairn_inputs_list_kept(cairn_inputs *inputs, const char *directory, cairn_strings *names);

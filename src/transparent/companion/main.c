@@ -158,7 +158,7 @@ static bool find_version(void *context, const char *path, uint64_t size, uint64_
     return cairn_inputs_find_version(((companion *)context)->inputs, path, size, modified_ns, copy);
 }
 
-static bool before_read(void *context, const char *path, bool executes)
+static cairn_read_answer before_read(void *context, const char *path, bool executes)
 {
     return cairn_inputs_note_read(((companion *)context)->inputs, path, executes);
 }

@@ -28,7 +28,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* After so many opens in one segment, those of agents pass the filter. */
+/* After so many opens in one segment, those of agents pass the filter even if the owner has not had
+ * enough, as when they fail or are of the job's own files. */
 #define STOPPED_READS_MAX 4096
 
 /* ---------------------------------------------------------------- reads */
@@ -51,31 +52,26 @@ static bool find_path(const jn_request *request, int directory, const char *text
     return cairn_path_format(path, NULL, "%s", inside) == CAIRN_OK;
 }
 
-static void count_stop(cairn_journal *journal)
-{
-    cairn_grants *const table = journal->grants.table.shared;
-
-    if (table != NULL && table->admits_reads == CAIRN_ADMITS_SOME_READS &&
-        ++journal->grants.stopped_reads > STOPPED_READS_MAX) {
-        table->admits_reads = CAIRN_ADMITS_ALL_READS;
-    }
-}
-
 bool jn_announce_read(jn_request *request)
 {
     cairn_journal *const journal = request->journal;
+    cairn_grants *const table = journal->grants.table.shared;
     char text[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
     if (request->read.address == 0 || journal->options.before_read == NULL ||
-        jn_peek_string(&journal->channel, request->call->thread, request->read.address, text) != 0) {
+        jn_peek_string(&journal->channel, request->call->thread, request->read.address, text) != 0 ||
+        !find_path(request, request->read.directory, text, path)) {
         return true;
     }
-    if (!cairn_read_is_of_software(text)) {
-        count_stop(journal);
+    const cairn_read_answer answer = journal->options.before_read(journal->options.context, path, request->executes);
+
+    journal->grants.stopped_reads += !cairn_read_is_of_software(text);
+    if (table != NULL && table->admits_reads == CAIRN_ADMITS_SOME_READS &&
+        (answer == CAIRN_READ_IS_ENOUGH || journal->grants.stopped_reads > STOPPED_READS_MAX)) {
+        table->admits_reads = CAIRN_ADMITS_ALL_READS;
     }
-    return !find_path(request, request->read.directory, text, path) ||
-           journal->options.before_read(journal->options.context, path, request->executes);
+    return answer != CAIRN_READ_HALTS;
 }
 
 /* ---------------------------------------------------------------- copies */
@@ -231,7 +227,8 @@ static void give_to_lookup(jn_request *request, const jn_operation *lookup)
     char path[CAIRN_PATH_BYTES];
     char copy[CAIRN_PATH_BYTES];
     const cairn_kept_answer found = find_copy(request, lookup, path, copy);
-    const bool is_shown = found == CAIRN_KEPT_NEXT || (found == CAIRN_KEPT_LAST && has_open(request->call->thread, copy));
+    const bool is_shown =
+        found == CAIRN_KEPT_NEXT || (found == CAIRN_KEPT_LAST && has_open(request->call->thread, copy));
 
     if (is_shown && (request->call->architecture != CAIRN_ARCH_AUDIT || !look_up(request, copy))) {
         refuse(request, "the input file", path);

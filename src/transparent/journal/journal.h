@@ -77,6 +77,13 @@ typedef struct cairn_stream_change {
     bool is_mapping;
 } cairn_stream_change;
 
+/* What the owner makes of a read. */
+typedef enum cairn_read_answer {
+    CAIRN_READ_GOES_ON,
+    CAIRN_READ_IS_ENOUGH, /* it goes on, and until the next cut the opens of agents may pass the filter */
+    CAIRN_READ_HALTS      /* the call gets no answer, and the owner must end the program */
+} cairn_read_answer;
+
 /* What the owner has kept of a file that repeated work uses. */
 typedef enum cairn_kept_answer {
     CAIRN_KEPT_NONE,  /* the call is about the file as it is */
@@ -120,9 +127,8 @@ typedef struct cairn_journal_options {
     /* Files whose opens before_open must see. An open for reading of a file with another base name
      * may go unseen. Each is NULL, or a path that stays valid. */
     const char *watched[2];
-    /* Precedes an open for reading, or an execve, once. The path is absolute. If it returns false, the
-     * call gets no answer, and the owner must end the program. It may be NULL. */
-    bool (*before_read)(void *context, const char *path, bool executes);
+    /* Precedes an open for reading, or an execve, once. The path is absolute. It may be NULL. */
+    cairn_read_answer (*before_read)(void *context, const char *path, bool executes);
     /* After cairn_journal_give_inputs: the first precedes an open or a lookup of an absolute path,
      * which leads to `real`. An open that gets a copy has no before_read. The second adds the names
      * that a directory has lost, and that have copies. None of these three may call the journal. */

@@ -233,11 +233,11 @@ static bool allow_other_bytes(jn_request *request, jn_ahead_node *node)
         return true;
     }
     jn_refuse(request,
-           "%.200s has lines that the job appended before a rollback, from byte %" PRIu64
-           " on. They stay, since others "
-           "append there too, and now the job is about to append different ones. To keep both, resume with --force; "
-           "or rename that file, and resume",
-           node->path, jn_ranges_hull(&node->bytes).from);
+              "%.200s has lines that the job appended before a rollback, from byte %" PRIu64
+              " on. They stay, since others "
+              "append there too, and now the job is about to append different ones. To keep both, resume with --force; "
+              "or rename that file, and resume",
+              node->path, jn_ranges_hull(&node->bytes).from);
     return false;
 }
 
@@ -398,9 +398,9 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
         return false;
     }
     jn_refuse(request,
-           "the job is about to create %.250s a second time, which would erase what other jobs have appended since. "
-           "Rename that file, and resume",
-           location->path);
+              "the job is about to create %.250s a second time, which would erase what other jobs have appended since. "
+              "Rename that file, and resume",
+              location->path);
     return true;
 }
 

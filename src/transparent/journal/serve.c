@@ -255,7 +255,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         jn_end_turn(journal, call->thread);
         return false;
     }
-    const verdict found = meets_obstacle(journal, &request) || !jn_announce_read(&request) ? HALT : commit(journal, &request);
+    const verdict found =
+        meets_obstacle(journal, &request) || !jn_announce_read(&request) ? HALT : commit(journal, &request);
 
     jn_end_saving(journal, found == ALLOW);
     if (found == ALLOW) {

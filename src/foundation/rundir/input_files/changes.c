@@ -80,7 +80,9 @@ static cairn_file_use use_of_input(const cairn_input_list *notes, const cairn_in
     }
 }
 
-static cairn_file_use use_of(const char *journal, const cairn_input_list *notes, const cairn_input_note *row)
+/* A file that the job has written is compared as an output, unless it is about a read to be repeated. */
+static cairn_file_use use_of(const char *journal, const cairn_input_list *notes, const cairn_input_note *row,
+                             bool is_repeated)
 {
     switch (row->kind) {
     case CAIRN_NOTED_CONTESTED:
@@ -92,10 +94,11 @@ static cairn_file_use use_of(const char *journal, const cairn_input_list *notes,
     }
     const cairn_file_use use = use_of_input(notes, row);
 
-    if (use == CAIRN_USE_NONE || cairn_manifest_is_written(notes, row->name)) {
+    if (use == CAIRN_USE_NONE) {
         return CAIRN_USE_NONE;
     }
-    if (row->target != row->name && cairn_manifest_is_written(notes, row->target)) {
+    if (is_repeated ? cairn_manifest_may_have_rewritten(notes, row)
+                    : cairn_manifest_is_written(notes, row->name) || cairn_manifest_is_written(notes, row->target)) {
         return CAIRN_USE_NONE;
     }
     const char *const path = row->target[0] == '/' ? row->target : row->name;
@@ -268,7 +271,7 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
     c->file.path = NULL;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
         if (c->choice.includes == NULL || c->choice.includes(c->choice.context, notes, row)) {
-            judge(c, notes, use_of(c->journal, notes, row), row, &change);
+            judge(c, notes, use_of(c->journal, notes, row, c->choice.includes != NULL), row, &change);
         }
     }
     if (c->choice.includes == NULL && cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {

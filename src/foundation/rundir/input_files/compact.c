@@ -84,8 +84,7 @@ static bool is_read_again(cairn_manifest_rows sorted, const cairn_input_note *ro
         last--;
     }
     return last->origin.attempt > row->origin.attempt && last->origin.host == row->origin.host &&
-           (last->origin.way & CAIRN_WAY_COUNTED) == 0 &&
-           cairn_facts_are_untouched(&row->facts, &last->facts);
+           (last->origin.way & CAIRN_WAY_COUNTED) == 0 && cairn_facts_are_untouched(&row->facts, &last->facts);
 }
 
 /* Returns the number of rows that stay. */

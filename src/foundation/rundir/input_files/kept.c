@@ -23,7 +23,8 @@
 
 static const char *directory_of(const cairn_input_notes *notes, char path[static CAIRN_PATH_BYTES])
 {
-    (void)cairn_rundir_of_run(path, notes->dir, notes->run, RUNDIR_KEPT_INPUTS, NULL);
+    (void)cairn_rundir_of_run(path, notes->dir, notes->run, RUNDIR_INPUT_NOTES, NULL);
+    (void)cairn_rundir_child(path, path, RUNDIR_KEPT_INPUTS, 0, NULL);
     return path;
 }
 
@@ -46,9 +47,9 @@ bool cairn_kept_is_copy(const cairn_input_notes *notes, const char *path)
 
 static void set_attributes(int fd, const cairn_input_note *row)
 {
-    const struct timespec times[] = {
-        {.tv_nsec = UTIME_OMIT},
-        {.tv_sec = (time_t)(row->facts.modified_ns / 1000000000), .tv_nsec = (long)(row->facts.modified_ns % 1000000000)}};
+    const struct timespec times[] = {{.tv_nsec = UTIME_OMIT},
+                                     {.tv_sec = (time_t)(row->facts.modified_ns / 1000000000),
+                                      .tv_nsec = (long)(row->facts.modified_ns % 1000000000)}};
 
     (void)futimens(fd, times);
     (void)fchmod(fd, ((mode_t)row->origin.mode & ACCESSPERMS) | S_IRUSR);
@@ -61,10 +62,10 @@ static uint64_t units_of(const cairn_input_note *row)
     return row->facts.size > 0 ? (row->facts.size + UNIT_BYTES - 1) / UNIT_BYTES : 1;
 }
 
-/* Half of the budget is left to the files that people edit: small ones in the working directory. */
-static bool fits_budget(const char *used, const cairn_input_note *row)
+/* Half of the budget is left to the files that people edit: their small ones in the working directory. */
+static bool fits_budget(const char *used, const cairn_input_note *row, bool is_own)
 {
-    const bool is_preferred = row->name[0] != '/' && row->facts.size <= CAIRN_KEPT_SMALL_BYTES;
+    const bool is_preferred = !is_own && row->name[0] != '/' && row->facts.size <= CAIRN_KEPT_SMALL_BYTES;
 
     return cairn_file_look_at(used).now.size + units_of(row) <= (is_preferred ? UNITS : UNITS / 2);
 }
@@ -112,7 +113,7 @@ static void write_copy(const char *copy, const char *used, const cairn_input_not
     cairn_close(&fd);
 }
 
-void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row, const char *path)
+void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row, const char *path, bool is_own)
 {
     char copy[CAIRN_PATH_BYTES];
     char directory[CAIRN_PATH_BYTES];
@@ -129,7 +130,7 @@ void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row,
         return;
     }
     (void)cairn_path_join(used, directory_of(notes, directory), "used");
-    if (!fits_budget(used, row) || is_machine_code(path) || !fits_disk(directory, row)) {
+    if (!fits_budget(used, row, is_own) || is_machine_code(path) || !fits_disk(directory, row)) {
         return;
     }
     if (cairn_file_read(path, FILE_BYTES, &data, &bytes, NULL) == CAIRN_OK && bytes >= row->facts.size &&

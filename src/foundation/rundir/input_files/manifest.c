@@ -200,3 +200,22 @@ cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_man
     }
     return !exists || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;
 }
+
+bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn_input_note *read)
+{
+    cairn_file_facts closed = {0};
+
+    if (!cairn_manifest_is_written(list, read->name) && !cairn_manifest_is_written(list, read->target)) {
+        return false;
+    }
+    if (strcmp(read->name, read->target) != 0 && cairn_manifest_is_written(list, read->name)) {
+        return true; /* the target has a row of its own */
+    }
+    if (cairn_manifest_has(list, read->target, CAIRN_NOTED_APPENDED) ||
+        cairn_manifest_has(list, read->target, CAIRN_NOTED_LINKED)) {
+        return true;
+    }
+    return cairn_manifest_output(list, cairn_manifest_find(list, read->target), &closed) != CAIRN_OUTPUT_CLOSED ||
+           closed.size == 0 || !cairn_facts_have_digest(&closed) ||
+           !cairn_digest_equal(closed.digest, read->facts.digest);
+}

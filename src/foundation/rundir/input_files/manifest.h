@@ -46,5 +46,8 @@ typedef enum cairn_output_state {
 /* Sets `facts` for a closed output. */
 cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_manifest_rows rows,
                                          cairn_file_facts *facts);
+/* Whether the job may have changed the file since this read. It has not if it has closed the file with
+ * the contents that were read. */
+bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn_input_note *read);
 
 #endif

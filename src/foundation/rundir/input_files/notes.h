@@ -22,19 +22,19 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_UNSETTLED = 'u', /* it has changed while the job ran */
     CAIRN_NOTED_ENDED = 'e',     /* the job has ended, and all such files are noted */
     /* The rest needs format 2. */
-    CAIRN_NOTED_TEMPORARY = 't', /* the job has read it in a place that is cleaned */
-    CAIRN_NOTED_MARK = 'm',      /* the writer may change it from now on */
-    CAIRN_NOTED_CLOSED = 'c',    /* the writer has left it so; without facts nothing is to be compared */
-    CAIRN_NOTED_LINKED = 'h',    /* it has had another name, under which the job may change it unmarked */
-    CAIRN_NOTED_INODE = 'j',     /* the name is the inode of a file with several links that the job writes */
-    CAIRN_NOTED_MODE = 'k',      /* the job has set its mode */
-    CAIRN_NOTED_MOVED = 'd',     /* a directory is moved from or to here, which voids the rows below */
-    CAIRN_NOTED_RETIRED = 'x',   /* another writer has taken over this one's marks */
-    CAIRN_NOTED_STREAM = 's',    /* Cairn writes the job's output to it, and checks that itself */
-    CAIRN_NOTED_CONTESTED = 'n', /* the stopped run has left it so, and another run may write it */
+    CAIRN_NOTED_TEMPORARY = 't',  /* the job has read it in a place that is cleaned */
+    CAIRN_NOTED_MARK = 'm',       /* the writer may change it from now on */
+    CAIRN_NOTED_CLOSED = 'c',     /* the writer has left it so; without facts nothing is to be compared */
+    CAIRN_NOTED_LINKED = 'h',     /* it has had another name, under which the job may change it unmarked */
+    CAIRN_NOTED_INODE = 'j',      /* the name is the inode of a file with several links that the job writes */
+    CAIRN_NOTED_MODE = 'k',       /* the job has set its mode */
+    CAIRN_NOTED_MOVED = 'd',      /* a directory is moved from or to here, which voids the rows below */
+    CAIRN_NOTED_RETIRED = 'x',    /* another writer has taken over this one's marks */
+    CAIRN_NOTED_STREAM = 's',     /* Cairn writes the job's output to it, and checks that itself */
+    CAIRN_NOTED_CONTESTED = 'n',  /* the stopped run has left it so, and another run may write it */
     CAIRN_NOTED_TAKEN_BACK = 'v', /* a rollback has taken back the writer's reads from this attempt on */
-    CAIRN_NOTED_PACKAGES = 'g',  /* it has read installed packages again, whose files have rows already */
-    CAIRN_NOTED_BEYOND = 'z'     /* is in no row, and sorts after all */
+    CAIRN_NOTED_PACKAGES = 'g',   /* it has read installed packages again, whose files have rows already */
+    CAIRN_NOTED_BEYOND = 'z'      /* is in no row, and sorts after all */
 } cairn_input_kind;
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */

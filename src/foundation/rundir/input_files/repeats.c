@@ -84,7 +84,8 @@ static int by_read(const void *left, const void *right)
     if (a->origin.time_ns != b->origin.time_ns) {
         return a->origin.time_ns < b->origin.time_ns ? -1 : 1;
     }
-    return (cairn_repeats_rank_of(a) > cairn_repeats_rank_of(b)) - (cairn_repeats_rank_of(a) < cairn_repeats_rank_of(b));
+    return (cairn_repeats_rank_of(a) > cairn_repeats_rank_of(b)) -
+           (cairn_repeats_rank_of(a) < cairn_repeats_rank_of(b));
 }
 
 /* A read that is not counted, or is made in another rank's place, matches no single row. It repeats
@@ -129,8 +130,7 @@ static void add_pending(rollback *r, const cairn_input_list *reads)
 static bool is_candidate(const rollback *r, const cairn_input_note *row)
 {
     return cairn_manifest_is_dated_read(row) && (row->origin.step == r->repeat.step || goes_back_now(r, row)) &&
-           !cairn_manifest_is_retired(&r->all, row->origin.writer) && !cairn_manifest_is_written(&r->all, row->name) &&
-           !cairn_manifest_is_written(&r->all, row->target);
+           !cairn_manifest_is_retired(&r->all, row->origin.writer) && !cairn_manifest_may_have_rewritten(&r->all, row);
 }
 
 static void find_pending(rollback *r)
@@ -176,7 +176,8 @@ static bool is_repeated(const void *context, const cairn_input_list *list, const
     if (r->repeats_packages && is_newest_of_package(list, row)) {
         return true;
     }
-    return r->pending.count > 0 && bsearch(row, r->pending.items, r->pending.count, sizeof *row, cairn_input_note_order);
+    return r->pending.count > 0 &&
+           bsearch(row, r->pending.items, r->pending.count, sizeof *row, cairn_input_note_order);
 }
 
 static bool is_this_read(const void *context, const cairn_input_list *list, const cairn_input_note *row)
@@ -269,7 +270,8 @@ static cairn_status judge(rollback *r, const cairn_input_changes *changes, cairn
                           refused->noun, refused->name, refused->what, describe_more(more, refusals));
     }
     if (given != NULL) {
-        cairn_notify(CAIRN_NOTE, "%s %s %s%s; the repeated work reads its earlier contents, unless a resume has --force",
+        cairn_notify(CAIRN_NOTE,
+                     "%s %s %s%s; the repeated work reads its earlier contents, unless a resume has --force",
                      given->noun, given->name, given->what, describe_more(more, r->given.count));
     }
     return CAIRN_OK;

@@ -371,9 +371,9 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         holds_lock(model, description)) {
         return CAIRN_OK;
     }
-    const int kept = has_substitute(object)
-                         ? cairn_fd_open_kept(object, flags)
-                         : cairn_mapped_files_open_kept(object->path, object->named.size, object->named.modified_ns, flags);
+    const int kept = has_substitute(object) ? cairn_fd_open_kept(object, flags)
+                                            : cairn_mapped_files_open_kept(object->path, object->named.size,
+                                                                           object->named.modified_ns, flags);
     struct stat about;
 
     if (kept < 0 && accepts_changed_inputs && fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {

@@ -151,6 +151,13 @@ kill_program 0
 expect_end 'early 4 640 1000000000 old old'
 [ ! -e "$work/early" ] || fail "$what: the removed file is back"
 
+begin_case "a file that the job has made before its snapshot"
+begin_bash 'echo old >made; gate 1; read -r line <made; gate 2; echo "result $line"'
+pass_snapshot
+echo new >"$work/made"
+kill_program 0
+expect_end old
+
 begin_case "an edit after the rollback, and a removal that the job only looks for"
 begin_bash 'gate 1; a=$(stat -c %s early); read -r b <early; [ ! -e late ] || read -r c <late; gate 2
     echo "$a $b $c" >result'

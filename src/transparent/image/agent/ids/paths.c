@@ -176,17 +176,17 @@ static FILE *note_stream(FILE *stream, const char *path, const char *mode, bool 
     WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        bool has_passed = false; \
-        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode, &has_passed);                      \
+        bool has_passed = false;                                                                                       \
+        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode, &has_passed);         \
         if (stream != NULL && mode[0] == 'r') {                                                                        \
             cairn_proc_correct(fileno(stream), path);                                                                  \
         }                                                                                                              \
-        return note_stream(stream, path, mode, has_passed);                                                                        \
+        return note_stream(stream, path, mode, has_passed);                                                            \
     }                                                                                                                  \
     WRAPPER(FILE *, reopen, const char *path, const char *mode, FILE *stream)                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        return note_stream(CAIRN_NEXT(reopen)(translate(path, true, buffer), mode, stream), path, mode, false);               \
+        return note_stream(CAIRN_NEXT(reopen)(translate(path, true, buffer), mode, stream), path, mode, false);        \
     }
 
 WRAP_FOPEN(fopen, freopen)

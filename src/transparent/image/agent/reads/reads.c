@@ -172,8 +172,7 @@ static size_t name_directory(int fd, uint64_t now, char path[static CAIRN_READ_L
     return length;
 }
 
-static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name,
-                                                 bool has_passed)
+static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name, bool has_passed)
 {
     char path[CAIRN_READ_LONG_BYTES];
     const size_t length = name_directory(directory, wall_time(), path);
