@@ -425,14 +425,18 @@ static void keep(cairn_inputs *inputs, const char *path, const cairn_input_note 
     cairn_kept_add(&inputs->notes, note, path, is_own);
 }
 
-/* A link may be the job's own, so its target gets a row too. The caller holds `lock`. */
+/* A link may be the job's own, so its target gets a row too. One outside the working directory does
+ * only if this rank, its script or an earlier launch may have made the link. The caller holds `lock`. */
 static void add_read(cairn_inputs *inputs, cairn_input_note note)
 {
+    const bool may_be_own =
+        note.name[0] != '/' && (is_written(inputs, note.name) || inputs->reader.step != 0 || inputs->is_repeated);
+
     cairn_input_notes_add(&inputs->notes, &note);
     if (note.name[0] != '/' && note.facts.size <= DECK_BYTES) {
         insert(&inputs->decks, note.target);
     }
-    if ((note.name[0] != '/' || note.target[0] != '/') && strcmp(note.target, note.name) != 0) {
+    if ((note.target[0] != '/' || may_be_own) && strcmp(note.target, note.name) != 0) {
         note.name = note.target;
         cairn_input_notes_add(&inputs->notes, &note);
     }
