@@ -59,14 +59,16 @@ op_gate() {
     emit "${pause}true"
 }
 
-# A background job's gate would keep a later snapshot from ending the obstacle's effect.
+# Where a refusal is allowed, a second gate shows that there was none. Nothing runs in the background
+# meanwhile, so that the next snapshot can end the obstacle's effect.
 add_hazard() {
     [ "$hazard" != none ] || return 0
     op_wait
     hazard_gate=$((gate_count + 1))
     case $hazard in
     random) add_operation gated random ;;
-    edit | large) add_operation gated read_deck ;;
+    edit) add_operation gated read_deck ;;
+    large) add_operation gated read_deck && add_operation gated gate ;;
     obstacle) add_operation gated obstacle && add_operation gated gate ;;
     esac
 }
@@ -83,8 +85,8 @@ plan_hazard() {
         plan+=("await_gate $1" "edit_deck $how")
         return 1
         ;;
-    large:0) plan+=("await_gate $1" "edit_deck $how" "risk_refusal $way" "release $1") ;;
-    obstacle:0) plan+=("await_gate $1" fail_snapshot "risk_refusal $way" "release $1") ;;
+    large:0) plan+=("await_gate $1" "edit_deck $how" "risk_refusal $way $1") ;;
+    obstacle:0) plan+=("await_gate $1" fail_snapshot "risk_refusal $way $1") ;;
     obstacle:1) plan+=("await_gate $1" snapshot "release $1") ;;
     *) return 1 ;;
     esac
@@ -112,16 +114,20 @@ fail_snapshot() {
     ! "${as_user[@]}" "$cairn" snapshot --timeout "$patience" >/dev/null 2>&1 || fail "seed $seed: there is no obstacle"
 }
 
-# risk_refusal shell|companion|everything: kills that, and waits for the recovery or its refusal.
+# risk_refusal shell|companion|everything GATE: kills that, opens the gate, and waits for the next one or
+# for a refusal.
 risk_refusal() {
-    local life has_held=
-    life=$(next_life)
+    local shell has_held=
+    await "the script" program_of 0
+    shell=$(program_of 0)
     case $1 in
-    shell) kill_program 0 ;;
-    companion) must_kill "$(companion_of 0)" ;;
-    everything) kill_run everything && life=$(next_life) && resume pipe ;;
+    shell) kill -KILL "$shell" ;;
+    companion) kill -KILL "$(companion_of 0)" ;;
+    everything) kill_run everything && resume pipe ;;
     esac
-    until_true "$limit" holds_or_ended has_computed "$life"
+    until_true "$limit" is_dead "$shell"
+    release "$2"
+    until_true "$limit" holds_or_ended test -e "$gates/$(($2 + 1)).reached"
     [ -z "$has_held" ] || return 0
     finish
     [ "$code" -eq 66 ] || give_up "seed $seed: status $code in place of a recovery or a refusal"
@@ -134,7 +140,6 @@ risk_refusal() {
         cp -p "$room/deck" "$work/hazard/deck" && edited=$(describe_deck)
         resume pipe
     fi
-    await "the resume" has_computed $((life + 1))
 }
 
 # --- the outcome ---
