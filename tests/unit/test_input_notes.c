@@ -257,7 +257,7 @@ static void add_random_row(unsigned *seed, uint64_t index)
         .kind = (cairn_input_kind)kinds[(size_t)rand_r(seed) % strlen(kinds)],
         .facts.size = (uint64_t)rand_r(seed) % 9,
         .name = "a/b",
-        .origin = {1 + (writer % 2), writer, writer / 3, (uint64_t)rand_r(seed) % 99, (index + 1) * 25000000000}};
+        .origin = {1 + (writer % 2), writer, writer / 3, (uint64_t)rand_r(seed) % 99, (index + 1) * 25000000000, 0, 0}};
 
     if (index == 50) {
         row = (cairn_input_note){.kind = CAIRN_NOTED_RETIRED, .name = CAIRN_NO_NAME, .origin = row.origin};

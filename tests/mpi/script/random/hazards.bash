@@ -86,7 +86,7 @@ plan_hazard() {
         return 1
         ;;
     large:0) plan+=("await_gate $1" "edit_deck $how" "risk_refusal $way $1") ;;
-    obstacle:0) plan+=("await_gate $1" fail_snapshot "risk_refusal $way $1") ;;
+    obstacle:0) plan+=("await_gate $1" try_snapshot "risk_refusal $way $1") ;;
     obstacle:1) plan+=("await_gate $1" snapshot "release $1") ;;
     *) return 1 ;;
     esac
@@ -110,22 +110,29 @@ edit_deck() {
     edited=$(describe_deck)
 }
 
-fail_snapshot() {
-    ! "${as_user[@]}" "$cairn" snapshot --timeout "$patience" >/dev/null 2>&1 || fail "seed $seed: there is no obstacle"
+# This makes the obstacle a lasting one. It may succeed if an earlier kill is still being recovered from.
+try_snapshot() {
+    "${as_user[@]}" "$cairn" snapshot --timeout "$patience" >/dev/null 2>&1
 }
 
-# risk_refusal shell|companion|everything GATE: kills that, opens the gate, and waits for the next one or
-# for a refusal.
-risk_refusal() {
+# kill_script_by shell|companion|everything: unless the recovery from an earlier kill has been refused.
+kill_script_by() {
     local shell has_held=
-    await "the script" program_of 0
-    shell=$(program_of 0)
+    until_true "$limit" holds_or_ended program_of 0
+    shell=$(program_of 0) || return 0
     case $1 in
     shell) kill -KILL "$shell" ;;
     companion) kill -KILL "$(companion_of 0)" ;;
     everything) kill_run everything && resume pipe ;;
     esac
     until_true "$limit" is_dead "$shell"
+} 2>/dev/null
+
+# risk_refusal shell|companion|everything GATE: kills that, opens the gate, and waits for the next one or
+# for a refusal.
+risk_refusal() {
+    local has_held=
+    kill_script_by "$1"
     release "$2"
     until_true "$limit" holds_or_ended test -e "$gates/$(($2 + 1)).reached"
     [ -z "$has_held" ] || return 0

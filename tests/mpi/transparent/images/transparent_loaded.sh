@@ -96,8 +96,7 @@ for name in copied midway; do
 done
 tee "$room"/new-{copied,removed,midway} <"$room/2.so" >/dev/null
 touch "$room/go"
-begin_transparent --interval off -n 1 -- "$room/program" "$room"
-finish
+run_cairn resume "$dir"
 expect_code 0 "the resume"
 expect_text "$out" "^space 0: new 2 2, same 1 1$" "the first namespace"
 expect_text "$out" "^space 1: new 2 2, same 1 1$" "another namespace"
