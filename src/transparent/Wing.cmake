@@ -15,7 +15,8 @@ cairn_module(transparent/companion MPI WITHOUT relay)
 
 # What runs inside a process tree.
 add_executable(cairn_keeper transparent/image/keeper/main.c transparent/image/keeper/broker.c
-               transparent/image/keeper/namespace.c transparent/image/keeper/trace.c)
+               transparent/image/keeper/namespace.c transparent/image/keeper/trace.c
+               transparent/image/keeper/unstopped.c)
 target_link_libraries(cairn_keeper PRIVATE cairn_serial)
 target_link_options(cairn_keeper PRIVATE LINKER:--as-needed) # it starts without LD_LIBRARY_PATH
 cairn_tool(cairn_keeper cairn-keeper)

@@ -59,7 +59,7 @@ shares_lines "shared files"
 begin_case "lines that come out differently"
 write_job <<'EOF'
 for file in own.txt shared.txt; do
-    echo "attempt $(cat "$gates/attempt")" >>$file
+    echo "attempt $(readlink "$gates/attempt")" >>$file
     echo "always the same" >>$file
 done
 [ -d made ] || mkdir made

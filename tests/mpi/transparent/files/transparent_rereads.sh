@@ -151,6 +151,16 @@ kill_program 0
 expect_end 'early 4 640 1000000000 old old'
 [ ! -e "$work/early" ] || fail "$what: the removed file is back"
 
+begin_case "a companion that gives copies is killed, and its keeper ends a child in another group"
+begin_bash 'set -m; sleep 600 >/dev/null 2>&1 & read -r line <early; gate 1; kill $!; echo "result $line"'
+await_gate 1
+echo new >"$work/early"
+kill_program 0
+await_read early 2
+must_kill "$(companion_of 0)"
+expect_end old
+expect_none_left "$what"
+
 begin_case "a file that the job has made before its snapshot"
 begin_bash 'echo old >made; gate 1; read -r line <made; gate 2; echo "result $line"'
 pass_snapshot
