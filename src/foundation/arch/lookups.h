@@ -28,6 +28,28 @@
 #define CAIRN_NAME_IN_DIRENT64 19 /* offsets */
 #define CAIRN_NAME_IN_DIRENT   18
 
+/* Turns the older lookups into those that take a directory, with all their arguments. */
+static inline cairn_arch_call cairn_arch_modern_lookup(cairn_arch_call call)
+{
+#ifdef SYS_stat
+    const long *a = call.arguments;
+
+    switch (call.number) {
+    case SYS_stat:
+        return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0], a[1]}};
+    case SYS_lstat:
+        return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0], a[1], AT_SYMLINK_NOFOLLOW}};
+    case SYS_access:
+        return (cairn_arch_call){SYS_faccessat, {AT_FDCWD, a[0], a[1]}};
+    case SYS_readlink:
+        return (cairn_arch_call){SYS_readlinkat, {AT_FDCWD, a[0], a[1], a[2]}};
+    default:
+        break;
+    }
+#endif
+    return call;
+}
+
 /* Describes a lookup as newfstatat without its buffer, or as getdents64 with the offset of an entry's
  * name as a fourth argument. Other calls stay as they are. */
 static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)

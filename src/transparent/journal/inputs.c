@@ -173,7 +173,9 @@ static bool has_open(pid_t thread, const char *path)
  * as statfs and getxattr, are left to the kernel. */
 static bool look_up(jn_request *request, const char *copy)
 {
-    const uint64_t *const a = request->call->arguments;
+    const cairn_arch_call call =
+        cairn_arch_modern_lookup(cairn_arch_common_call(request->call->number, (const long *)request->call->arguments));
+    const uint64_t *const a = (const uint64_t *)call.arguments;
     union {
         struct stat plain;
         struct statx extended;
@@ -182,13 +184,9 @@ static bool look_up(jn_request *request, const char *copy)
     size_t bytes = 0;
     long result = 0;
 
-    switch (request->call->number) {
-#ifdef SYS_stat
-    case SYS_stat:
-    case SYS_lstat:
-#endif
+    switch (call.number) {
     case SYS_newfstatat:
-        buffer = request->call->number == SYS_newfstatat ? a[2] : a[1];
+        buffer = a[2];
         bytes = sizeof about.plain;
         result = syscall(SYS_newfstatat, AT_FDCWD, copy, &about.plain, 0);
         break;
@@ -197,12 +195,6 @@ static bool look_up(jn_request *request, const char *copy)
         bytes = sizeof about.extended;
         result = syscall(SYS_statx, AT_FDCWD, copy, 0, a[3], &about.extended);
         break;
-#ifdef SYS_stat
-    case SYS_access:
-        result = access(copy, (int)a[1]);
-        break;
-    case SYS_readlink:
-#endif
     case SYS_readlinkat:
         result = readlink(copy, &(char){0}, 1);
         break;

@@ -41,15 +41,16 @@ reading_round() {
     grep '^SAMPLE' "$work/out"
 }
 
+# The first 512 reads after a cut wait until they are noted and copied, so their rows have no goal.
 reading_rows() {
     new_case
     mkdir "$work/case/old"
     touch "$work/case/old/kept-"{0..1999}
     measure reading_round cairn script plain
-    row 'open an input file for reading, for the first time' s '<=1.25' cairn:read-kept plain:read-kept
+    row 'open an input file for reading, for the first time' s none cairn:read-kept plain:read-kept
     row 'open it again' s '<=1.25' cairn:read-again plain:read-again
     row 'open a file of the system' s '<=1.25' cairn:read-system plain:read-system
-    row 'open an input file in a job script' s '<=1.25' script:read-kept plain:read-kept
+    row 'open an input file in a job script' s none script:read-kept plain:read-kept
 }
 
 # unpacking_round cairn|plain|syncs: the last only syncs as often as the journal does, for the names of
