@@ -31,7 +31,7 @@ says 2 'module: this is a command of your shell' module load x
 says 2 'cairn: --intervl: no such option; did you mean --interval?' --intervl 3 true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
-says 2 '--s: ambiguous; it could be --spares, --script, --start-over, --survive, --srun-args' run --s -- true
+says 2 '--s: ambiguous; it could be --spares, --script, --start-over, --share, --survive, --srun-args' run --s -- true
 says 2 '-dir: no such option; did you mean --dir?' run -dir x -- true
 says 2 "-host is an option of mpirun" run -host a -- true
 says 2 "--map-by is an option of mpirun" run --map-by node -- true

@@ -34,9 +34,6 @@ static const cairn_usage_row rows[] = {
             "least 30 s. With 0 they are taken back to back"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
-    FLAG("share", share,
-         "let other users read DIR as far as the umask allows: the command line, the logs and named state, but no "
-         "saved process"),
     INTEGER("spares", spares, "S", 0, 1e4,
             "replace a failed rank without a relaunch, if the job supports it: by one of S waiting spares, or by a "
             "spawned process when none is left"),
@@ -47,6 +44,9 @@ static const cairn_usage_row rows[] = {
                "checkpoint an unmodified job script: it runs once, and each mpirun or srun in it is a step with "
                "snapshots of its own. `cairn SCRIPT` implies this if the script calls a launcher or has #SBATCH lines"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
+    FLAG("share", share,
+         "let other users read DIR as far as the umask allows: the command line, the logs and named state, but no "
+         "saved process"),
     FLAG("pause-clock", pause_clock,
          "with --transparent: the program's time of day stands still while the run is stopped, so that a time limit "
          "of its own does not count the wait. It may also be given first at a resume"),

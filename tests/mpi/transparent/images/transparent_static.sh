@@ -115,7 +115,7 @@ export CAIRN_TERM=$patience
 begin_case "no snapshot keeps a batch system's SIGTERM" -n 1
 take_snapshot
 kill -TERM "$(keeper_of 0)" "$(program_of 0)"
-stop_run "$dir"
+stop_run --force "$dir"
 expect_text "$err" "may have obeyed the batch system's signal" "$what"
 begin_transparent --interval off -n 1 -- "$room/static"
 end_case
