@@ -43,7 +43,7 @@ overwrite() {
     echo "$2" 1<>"$1"
 }
 
-open_gate() {
+pass_gate() {
     touch "$room/state/gate-$1"
 }
 
@@ -76,7 +76,7 @@ expect_refusal() {
 
 # expect_end TEXT: of the command in the background.
 expect_end() {
-    open_gate 1 && open_gate 2
+    pass_gate 1 && pass_gate 2
     finish
     expect_code 0 "$what"
     expect_text "$out" "^result $1\$" "$what"
@@ -84,7 +84,7 @@ expect_end() {
 
 # expect_result TEXT [OPTION]: of `cairn resume`.
 expect_result() {
-    open_gate 1 && open_gate 2
+    pass_gate 1 && pass_gate 2
     run_cairn resume "$dir" "${@:2}"
     expect_code 0 "$what"
     expect_text "$out" "^result $1\$" "$what"
@@ -94,7 +94,7 @@ expect_result() {
 pass_snapshot() {
     await_gate 1
     take_snapshot
-    open_gate 1
+    pass_gate 1
     await_gate 2
 }
 
@@ -135,7 +135,7 @@ begin_bash 'read -r a <early; read -r b <early; gate 0; read -r c <early; gate 1
     echo "result $a $b $c $d"'
 await_gate 0
 echo middle >"$work/early"
-open_gate 0 && await_gate 1
+pass_gate 0 && await_gate 1
 echo new >"$work/early"
 kill_program 0
 await_read early 6
@@ -176,14 +176,14 @@ rm "$room/state/gate-1"
 kill_program 0
 await_text "$notes" 'restarted from snapshot'
 echo longer >"$work/early"
-open_gate 1
+pass_gate 1
 await_read early 2
 await_gate 2
 rm "$room/state/gate-1"
 kill_program 0
 await_text "$notes" 'restarted from snapshot' 3
 rm "$work/late"
-open_gate 1 && open_gate 2
+pass_gate 1 && pass_gate 2
 finish
 expect_code 0 "$what"
 expect_lines "$work/result" "$what" '4 old old'
@@ -226,7 +226,7 @@ begin_bash 'exec 3<>early; gate 1; echo written >&3'
 await_gate 1
 echo new >"$work/early"
 kill_program 0
-open_gate 1
+pass_gate 1
 finish
 expect_code 88 "$what"
 expect_text "$err" 'NOT EXACT: .*/input-notes/kept/' "$what"
@@ -292,7 +292,7 @@ rm "$room/state/gate-1"
 kill_program 0
 await_text "$notes" 'restarted from snapshot'
 overwrite "$work/late" new
-open_gate 1
+pass_gate 1
 expect_refusal late
 overwrite "$work/late" old
 expect_result 'old old'
