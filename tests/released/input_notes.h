@@ -1,4 +1,4 @@
-/* A host's notes of input files in formats 1 and 2, for tests/unit/test_input_notes.c. */
+/* A host's notes of input files in formats 1 to 3, for tests/unit/test_input_notes.c. */
 #ifndef CAIRN_TESTS_RELEASED_INPUT_NOTES_H
 #define CAIRN_TESTS_RELEASED_INPUT_NOTES_H
 
@@ -23,5 +23,10 @@ static const char released_name_rows[] = "\n"
                                          "2 c 0 0 0 / a1 b2 0 1 20 made/empty #1b3cacbb\n"
                                          "2 j 0 0 0 - 0 0 0 0 0 1234 #830afda4\n"
                                          "2 k 0 0 0 - 0 0 0 0 0 secret #c7fcd3af\n";
+
+/* The file has held "300\n". */
+static const char released_counted_row[] = "\n"
+                                           "3 r 4 1799219765757009871 0 c085f7b28c3d31818cf215b4bfbe1adf 0 "
+                                           "dbd3f2700000000 0 0 18f81cd82ed1c33f 1 1a4 case.dat #b43e9472\n";
 
 #endif

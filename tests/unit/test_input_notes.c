@@ -172,6 +172,17 @@ static void reads_the_rows_of_an_output(void)
     end();
 }
 
+static void reads_a_counted_row(void)
+{
+    begin();
+    put(notes.path, released_counted_row, strlen(released_counted_row));
+    put("case.dat", "300\n", 4);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    put("case.dat", "400\n", 4);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 1);
+    end();
+}
+
 /* The file is gone all along, and is named whenever the rows rely on it. */
 static void only_a_closed_output_is_compared(void)
 {
@@ -292,7 +303,7 @@ static void compaction_keeps_the_meaning(void)
 }
 
 UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_meaning},
-          {"reads the rows of an output", reads_the_rows_of_an_output},
+          {"reads the rows of an output", reads_the_rows_of_an_output}, {"reads a counted row", reads_a_counted_row},
           {"only a closed output is compared", only_a_closed_output_is_compared},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},
