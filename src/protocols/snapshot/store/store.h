@@ -253,7 +253,7 @@ cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_
 /* The oldest snapshot in dir that is not known to be of another run, in whatever condition; 0: there is none, or the
  * directory cannot be read. */
 uint64_t cairn_store_oldest(const char *dir, const char *run);
-/* In a run that has closed connections (rundir/closed.h): its newest usable snapshot without any,
+/* In a run that has snapshots at risk (rundir/closed.h): its newest usable one that is not,
  * which is never pruned. If there is none, this and cairn_store_oldest return 0. */
 uint64_t cairn_store_before_closed(const char *dir, const char *run);
 /* A script's command without a launcher may turn out to need its own MPI. RUNDIR_FIRST_WITH_MPI has,
