@@ -112,8 +112,8 @@ bool cairn_agent_is_external(uint64_t id, int fd)
     const cairn_tree_control *control = cairn_agent_attach();
     const int external = find_external(control, id);
     char path[48];
-    struct stat theirs;
-    struct stat given;
+    struct stat theirs = {0};
+    struct stat given = {0};
 
     if (external < 0) {
         return false;
