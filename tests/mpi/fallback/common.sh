@@ -74,6 +74,11 @@ is_unsaved() {
     "$cairn" status "$dir" | grep -q 'cannot be saved'
 }
 
+# The run itself has one, and not only a step.
+has_lasting_obstacle() {
+    compgen -G "$dir/transparent/*/journal/unsaved" >/dev/null
+}
+
 # interrupt stop|kill|power: stops the run, kills the script, or kills all of the job. The commands
 # have finished files, so the resume needs --force.
 interrupt() {
@@ -82,7 +87,7 @@ interrupt() {
     case $1 in
     stop) stop_and_repeat 2>"$room/stop.err" ;;
     kill)
-        await "the obstacle" is_unsaved
+        await "the script's lasting obstacle" has_lasting_obstacle
         kill_program 0 && finish
         expect_code 66 "$what: the relaunch"
         resume_by_force

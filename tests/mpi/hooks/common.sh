@@ -40,8 +40,9 @@ mend() {
     rm -f "$room"/faults/*
 }
 
+# shellcheck disable=SC2120 # the options are optional
 resume_run() {
-    "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
+    "${as_user[@]}" "$cairn" resume "$@" "$dir" >>"$out" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")
 }

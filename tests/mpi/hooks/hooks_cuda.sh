@@ -50,9 +50,9 @@ done
 for how in crash hang; do
     begin_gpu "a lock ends in: $how" --hook-timeout 5 -- "$holder" device "$gpu"
     saved=$(newest_snapshot)
-    fault lock "$how" && stop_run "$dir"
+    fault lock "$how" && stop_run --force "$dir"
     [ "$(newest_snapshot)" = "$saved" ] || fail "$what: a snapshot was taken"
-    open_gates 1 2 3 && resume_run
+    open_gates 1 2 3 && resume_run --force
     end_case continued "${results[@]}"
 done
 
