@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 
 # The version has one home: include/cairn/version.h.
 file(READ include/cairn/version.h version_header)
@@ -27,7 +27,12 @@ option(CAIRN_SERVE "optional part: cairn serve; it needs the other three and lib
 option(CAIRN_WERROR "warnings are errors" OFF)
 set(CAIRN_SANITIZE "" CACHE STRING "for -fsanitize=, such as address,undefined")
 
-set(CMAKE_C_STANDARD 11)
+set(CAIRN_OLDEST_GCC 16 CACHE STRING "lower it for a toolchain whose older GCC knows C23")
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS CAIRN_OLDEST_GCC)
+  message(FATAL_ERROR "Cairn needs GCC ${CAIRN_OLDEST_GCC}, but ${CMAKE_C_COMPILER} is ${CMAKE_C_COMPILER_VERSION}")
+endif()
+
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)

@@ -53,6 +53,8 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
           generate-run-shell: false
+      - name: Install GCC, CMake and Node.js
+        run: .ci/toolchain /usr/local
       - uses: actions/cache@v4
         with:
           path: |
@@ -104,6 +106,15 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - name: Install what micromamba needs
+        run: apt-get update -qq && apt-get install -y -qq --no-install-recommends bzip2 ca-certificates
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+      - name: Install GCC, CMake and Node.js
+        run: .ci/toolchain /usr/local
       - name: Add an ordinary user, and the packages that only root can install
         if: ${{ matrix.user != 'root' }}
         run: |

@@ -94,7 +94,7 @@ relocate() {
         *) ! grep -qF "$conda" "$file" || replace_prefix "$file" '' ;;
         esac
     done
-    "$cc" -std=c11 -D_GNU_SOURCE -O2 -s -Wall -Wextra -shared -fPIC "$here"/{location,late_free}.c -ldl \
+    "$cc" -std=c23 -D_GNU_SOURCE -O2 -s -Wall -Wextra -shared -fPIC "$here"/{location,late_free}.c -ldl \
         -o "$tree/$carrier/lib/$library"
 }
 

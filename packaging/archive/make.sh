@@ -12,7 +12,7 @@ top=$(cd "$here/../.." && pwd)
 
 processor=$(uname -m)
 platform=linux-${processor/x86_/} # as conda-forge calls it
-tools=("gcc_$platform=14" "sysroot_$platform=2.28" cmake ninja pkg-config 'patchelf>=0.18' perl jq)
+tools=("gcc_$platform=16" "sysroot_$platform=2.28" 'cmake>=4.4' ninja pkg-config 'patchelf>=0.18' perl jq)
 libraries=(openmpi=5.0 'hdf5=1.14.*=nompi*' libfabric libhwloc jansson xxhash zstd zlib elfutils)
 libraries+=(libmicrohttpd libcurl liburing)
 libraries+=(libxml2-devel liblzma-devel) # pkg-config asks for these

@@ -27,7 +27,7 @@ requirements:
   build:
     - ${{ compiler('c') }}
     - ${{ stdlib('c') }}
-    - cmake >=3.22
+    - cmake >=4.4
     - git # to ask a clone for its commit
     - ninja
     - pkg-config

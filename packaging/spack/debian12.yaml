@@ -1,7 +1,7 @@
 # What Debian 12 has of what Cairn needs, so that Spack downloads nothing. docs/reference/packages.md says how
 # to use it. zlib-api is a name that zlib and others provide: Spack would prefer to build another.
 packages:
-  cmake: {buildable: false, externals: [{spec: cmake@3.25.1, prefix: /usr}]}
+  cmake: {buildable: false, externals: [{spec: cmake@4.4.4, prefix: /usr/local}]}
   curl: {buildable: false, externals: [{spec: curl@7.88.1, prefix: /usr}]}
   elfutils: {buildable: false, externals: [{spec: elfutils@0.188, prefix: /usr}]}
   gmake: {buildable: false, externals: [{spec: gmake@4.3, prefix: /usr}]}

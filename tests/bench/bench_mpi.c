@@ -51,7 +51,7 @@ static void compute(double *state, uint64_t count)
 
 int main(int argc, char **argv)
 {
-    const uint64_t steps = argc == 4 ? (uint64_t)(strtod(argv[2], NULL) * 1000) : 0;
+    const volatile uint64_t steps = argc == 4 ? (uint64_t)(strtod(argv[2], NULL) * 1000) : 0;
     const uint64_t count = argc == 4 ? strtoull(argv[3], NULL, 10) << 17 : 0;
     static double *state;
     cairn_process *process;

@@ -30,7 +30,7 @@ use_it() {
 # What includes MPI's header can be compiled with this one, too.
 compiles() {
     (cd "$top" && grep -rlE --include='*.c' '<mpi.h>|"mpi/front/' src jobs | grep -vE '/mpich/|^src/mpi/local/' |
-        OMPI_CC=gcc xargs "$prefix/bin/mpicc" -fsyntax-only -std=c11 -D_GNU_SOURCE -Wall -Werror \
+        OMPI_CC=gcc xargs "$prefix/bin/mpicc" -fsyntax-only -std=c23 -D_GNU_SOURCE -Wall -Werror \
             -I include -I src -I jobs)
 }
 

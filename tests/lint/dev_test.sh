@@ -110,7 +110,7 @@ has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=ON'
 if grep -qsE '^1[23][.]' /etc/debian_version; then
     what="root, with the compiler of CI"
     tool bin/id 'echo 0'
-    tool bin/gcc "/usr/bin/gcc \"\$@\""
+    tool bin/gcc 'echo 16.2.0'
     dev 0 build
     has calls '^apt-get install '
     has calls '^cmake --preset release '

@@ -7,7 +7,7 @@ source=$1
 shift
 room=$(mktemp -d)
 trap 'rm -rf "$room"' EXIT
-compile() { "$@" -std=gnu11 -D_GNU_SOURCE -DNDEBUG -DCAIRN_OWNED=const -Werror; }
+compile() { "$@" -std=gnu23 -D_GNU_SOURCE -DNDEBUG -DCAIRN_OWNED=const -Werror; }
 check() { compile "$@" -fsyntax-only -include "$room/shared.h"; }
 
 # Most of the time would go to parsing this header for each file.

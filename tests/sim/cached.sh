@@ -24,7 +24,7 @@ mutated_files() {
         [[ $word != -D* ]] || flags+=("$word")
     done
     sed -nE 's/^(file|core) +//p' "$list" | sort -u | while read -r file; do
-        "$compiler" -M -MT '' -O1 -std=c11 -D_GNU_SOURCE "${flags[@]}" -I"$source/include" -I"$source/src" \
+        "$compiler" -M -MT '' -O1 -std=c23 -D_GNU_SOURCE "${flags[@]}" -I"$source/include" -I"$source/src" \
             "$source/$file" | tr -s ' ' '\n' | grep -vx '[:\\]\?' || exit
     done
 }

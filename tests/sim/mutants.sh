@@ -77,7 +77,7 @@ for name in $(sed -n 's/^name  *//p' "$list"); do
 $planted
 EOF
     # shellcheck disable=SC2046
-    "$compiler" -w -O1 -std=c11 -D_GNU_SOURCE "$@" -I"$source/include" -I"$source/src" -I"$source/$(dirname "$file")" \
+    "$compiler" -w -O1 -std=c23 -D_GNU_SOURCE "$@" -I"$source/include" -I"$source/src" -I"$source/$(dirname "$file")" \
         "$work/$name.c" $(libraries "$simulator") -o "$work/$name"
     # One seed that finds it is as good as the first one, and is not looked for.
     found=-

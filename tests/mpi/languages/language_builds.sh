@@ -59,8 +59,8 @@ void f(cairn::state &state, std::span<double> &span, std::string_view &view)
 TEXT
 compile cairnmpi mpicxx -std=c++20 -DOMPI_SKIP_MPICXX -fsyntax-only views.cpp
 [ "$(grep -c 'error: static assertion failed: a pointer needs a shape' "$err")" -eq 2 ] || fail "views"
-if command -v clang++ >/dev/null; then
-    OMPI_CXX=clang++ compile cairnmpi mpicxx -std=c++20 -DOMPI_SKIP_MPICXX -Wall -Wextra -Wconversion -Werror \
+if command -v clang++-22 >/dev/null; then
+    OMPI_CXX=clang++-22 compile cairnmpi mpicxx -std=c++20 -DOMPI_SKIP_MPICXX -Wall -Wextra -Wconversion -Werror \
         -Wno-unused-command-line-argument -fsyntax-only "$here/kinds.cpp"
     expect_code 0 "clang++"
 else

@@ -288,7 +288,7 @@ static void leave(void *to)
 
 int main(int argc, char **argv)
 {
-    const uint64_t steps = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000;
+    const volatile uint64_t steps = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000;
     const struct timespec pause = {0, argc > 2 ? 1000 * strtol(argv[2], NULL, 10) : 0};
     const uint64_t shape = CELLS + 2;
     cairn_process *process;

@@ -89,8 +89,8 @@ static cairn_status run_ahead(cairn_process *process, uint64_t steps, long micro
 
 int main(int argc, char **argv)
 {
-    const uint64_t steps = argc > 1 ? strtoull(argv[1], NULL, 10) : 100;
-    const long microseconds = argc > 2 ? strtol(argv[2], NULL, 10) : 0;
+    const volatile uint64_t steps = argc > 1 ? strtoull(argv[1], NULL, 10) : 100;
+    const volatile long microseconds = argc > 2 ? strtol(argv[2], NULL, 10) : 0;
     static const uint64_t shape = CELLS;
     static cairn_process *process;
     static cairn_status status;

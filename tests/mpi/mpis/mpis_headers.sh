@@ -22,7 +22,7 @@ exported "$front" >"$room/expected"
 releases=(mpich3 mpich5) compilers=()
 for mpi in "${releases[@]}"; do
     conda_mpi "$mpi"
-    gcc -std=c11 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
+    gcc -std=c23 -D_GNU_SOURCE -DHAVE_VISIBILITY -Wall -Wextra -Wconversion -Wmissing-prototypes -Werror \
         -fvisibility=hidden -fPIC -shared -isystem "$mpi_prefix/include" -I "$top/include" -I "$top/src" \
         "${sources[@]}" -o "$room/$mpi.so" &
     compilers+=($!)

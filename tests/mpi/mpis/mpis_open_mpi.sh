@@ -48,7 +48,7 @@ cp "$cairn" "$room/newer/bin/" && cp -R "$build/libexec/cairn" "$room/newer/libe
 cairn=$room/newer/bin/cairn
 mapfile -t sources < <(find "$top"/src/{mpi/front,mpi/attribute,mpi/handles,transparent/remote} \
     -name '*.c' ! -path '*/mpich/*')
-run gcc -std=c11 -D_GNU_SOURCE -fvisibility=hidden -fexceptions -fPIC -shared -isystem "$mpi_prefix/include" \
+run gcc -std=c23 -D_GNU_SOURCE -fvisibility=hidden -fexceptions -fPIC -shared -isystem "$mpi_prefix/include" \
     -I "$top/include" -I "$top/src" "${sources[@]}" "$build/src/libcairn_serial.a" -L "$build/libexec/cairn" \
     -lcairn-agent -L "$mpi_prefix/lib" -lmpi -Wl,--exclude-libs,ALL,-Bsymbolic-functions \
     -o "$room/newer/libexec/cairn/libcairn-front-openmpi.so"

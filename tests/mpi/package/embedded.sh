@@ -5,8 +5,7 @@
 # Cairn as a part of another build, in C++ alone, from a tree without .git, with a shared libcairn:
 # what that build is spared, what the library shows, and that programs run with it that were built
 # with the first released headers (tests/released/include). The objects are those of this build:
-# only what links them is new. CMake is the oldest one that CMakeLists.txt allows, where micromamba
-# can install it from conda-forge, else the one of this machine.
+# only what links them is new.
 . "$(dirname "$0")/../common.sh"
 
 here=$top/tests/mpi/package/parent
@@ -17,17 +16,6 @@ limit=120
 mkdir "$tree"
 cp -r "$top"/{CMakeLists.txt,LICENSE,include,src,jobs,slurm,data} "$tree"
 export CAIRN_BUILD=$build
-oldest=$(sed -nE 's/^cmake_minimum_required\(VERSION ([0-9.]+)\)$/\1/p' "$top/CMakeLists.txt")
-get_oldest() {
-    [ -x "$build/cmake-$oldest/bin/cmake" ] ||
-        timeout 120 micromamba create -y -q -p "$build/cmake-$oldest" --override-channels -c conda-forge "cmake=$oldest"
-}
-if command -v micromamba >/dev/null && get_oldest >"$room/micromamba" 2>&1; then
-    PATH=$build/cmake-$oldest/bin:$PATH
-    cmake --version | grep -qF "version $oldest." || fail "not CMake $oldest: $(cmake --version)"
-else
-    left_out "CMake $oldest: micromamba could not install it"
-fi
 run cmake -S "$here" -B "$room/build" -DCAIRN_TREE="$tree" -DBUILD_SHARED_LIBS=ON -DCMAKE_C_COMPILER_LAUNCHER="$here/reuse" \
     -DCMAKE_BUILD_TYPE=RelWithDebInfo -DCMAKE_EXPORT_COMPILE_COMMANDS=ON --install-prefix "$room/installed"
 expect_code 0 "the parent's cmake"

@@ -19,7 +19,7 @@ for header in jansson.h jansson_config.h xxhash.h zlib.h zconf.h zstd.h zstd_err
 done
 mapfile -t flags < <(grep -oE -e ' -W[a-z-]+' CMakeLists.txt | tr -d ' ')
 [ "${#flags[@]}" -ge 8 ] || give_up "the warnings were not found in CMakeLists.txt"
-flags+=(-Werror -fsyntax-only -std=c11 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
+flags+=(-Werror -fsyntax-only -std=c23 -D_POSIX_C_SOURCE=200809L -D_DEFAULT_SOURCE -D_GNU_SOURCE
     -DCAIRN_HAVE_URING -DCAIRN_HAVE_OTF2 -DCAIRN_HAVE_CURL -DCAIRN_HAVE_DW
     '-DCAIRN_LIBEXEC=""' '-DCAIRN_LIBRARIES=""' '-DCAIRN_LIBRARY_VERSION="0"'
     -DCAIRN_BUILT_ON_MPICH=0 -DCAIRN_OPEN_MPI_MAJOR=4 -DCAIRN_OWN_MPI=CAIRN_MPI_OPEN_MPI '-DCAIRN_FRONTS=""'

@@ -43,7 +43,7 @@ export TOKENS=$dir/serve.tokens ONE OTHER ONE_PID=$one SOCKET=$dir/serve.sock
 ONE=$(head -n 1 "$room/one") OTHER=$(sed 's/v1/cairn&/;s/cairnv1/cairn\/v1/;q' "$room/other")
 
 # With these tools, each response is checked against the OpenAPI document.
-web=$build/web
+web=$build/openapi
 [ -e "$web/node_modules/openapi-fetch" ] || web=
 
 echo "- paths, methods, rights, deployments; two servers that share nothing but the job"

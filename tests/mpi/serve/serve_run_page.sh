@@ -39,7 +39,7 @@ if [ -x "$build/libexec/cairn/cairn-companion" ]; then
     finished=$address finished_server=$server
 fi
 serve_for_browser "$dir"
-web=$build/web # with these tools, responses are checked against the OpenAPI document
+web=$build/openapi # with these tools, responses are checked against the OpenAPI document
 [ -e "$web/node_modules/openapi-fetch" ] || web=
 WEB=$web ONE=${address%/*}/v1 run node "$top/tests/mpi/serve/serve_run_page.mjs" \
     "$address" "$dir" "$weeks" "$room/cairn-ocean" "$scripts" "$room" "$finished"

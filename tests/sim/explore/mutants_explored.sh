@@ -58,7 +58,7 @@ failures=0 count=0
 printf '%-27s %-18s %s%s\n' bug "caught at, by" "${blind:+$(printf '%-18s ' 'the same blind')}" "what is wrong"
 for name in $(sed -n 's/^name  *//p' "$list"); do
     wrong=$(plant "$name") || exit 1
-    "$compiler" "$@" -w -O1 -std=c11 -I"$source/include" -I"$source/src" "$work/$name.c" "$library" -o "$work/$name"
+    "$compiler" "$@" -w -O1 -std=c23 -I"$source/include" -I"$source/src" "$work/$name.c" "$library" -o "$work/$name"
     most=
     found=$(hunt "$work/$name")
     most='--states 2000000' # this one only to know

@@ -1,5 +1,5 @@
 # A project in C++ that has Cairn as a part of its own build. CAIRN_TREE: Cairn's source.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(Parent LANGUAGES CXX)
 
 set(watched CMAKE_BUILD_TYPE BUILD_TESTING CMAKE_RUNTIME_OUTPUT_DIRECTORY CMAKE_LIBRARY_OUTPUT_DIRECTORY CMAKE_C_STANDARD

@@ -231,7 +231,7 @@ int main(int argc, char **argv)
     } else if (is("openmp")) {
 #ifdef _OPENMP
 #pragma omp parallel num_threads(2)
-#pragma omp master
+#pragma omp masked
 #endif
         MPI_Barrier(WORLD); /* @openmp */
     } else if (is("abort")) {

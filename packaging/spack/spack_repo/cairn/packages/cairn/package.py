@@ -46,7 +46,8 @@ class Cairn(CMakePackage):
 
     depends_on("c", type="build")
     depends_on("fortran", type="build", when="+fortran")
-    depends_on("cmake@3.22:", type="build")
+    conflicts("%gcc@:15", msg="Cairn needs GCC 16")
+    depends_on("cmake@4.4:", type="build")
     depends_on("pkgconfig", type="build")
 
     depends_on("mpi@3:", type=("build", "link", "run"))
