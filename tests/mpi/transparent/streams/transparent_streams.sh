@@ -107,7 +107,8 @@ finish
 expect_code 74 "a reader that is gone"
 expect_text "$err" 'standard output: Broken pipe' "a reader that is gone"
 touch "$work/1"
-"${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${command[@]}" 2>"$err" </dev/null | cat >>"$joined"
+"${as_user[@]}" "$cairn" run --transparent --new-lines --dir "$dir" "${command[@]}" 2>"$err" </dev/null |
+    cat >>"$joined"
 code=${PIPESTATUS[0]}
 expect_code 0 "the run after a reader that is gone"
 expect_rank_lines "$joined" 2 5010 "a reader that is gone"
