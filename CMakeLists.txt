@@ -46,6 +46,9 @@ endif()
 
 include(src/package/Dependencies.cmake)
 
+# Only some builds of GCC pass these by default. A report tells a rebuilt file by its build id.
+add_link_options(LINKER:--as-needed,--build-id)
+
 # What every file of ours is compiled with.
 add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE

@@ -68,7 +68,7 @@ typedef struct request {
     bool strict;   /* it waits only because --watch mpi does not buffer */
     bool cancelled;
     bool is_unwanted; /* the program has tried to cancel it */
-    unsigned open; /* events that it waits for */
+    unsigned open;    /* events that it waits for */
     communicator *on;
     uint32_t context;
     int peer, tag; /* as the program said */

@@ -116,7 +116,7 @@ function layEvents(h, { wall, collapse }) {
         let last = -Infinity;
         let recorded = -1; // the clock of the last record
         for (let id = line.first; id < line.end; id++) {
-            let here = 0;
+            let here;
             if (time !== undefined) {
                 here = time[id];
             } else {
