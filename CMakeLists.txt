@@ -54,6 +54,10 @@ add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE
   -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wundef
   $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-math-errno -ffp-contract=off)
+# Since GCC 15, {0} would clear only the first member of a union.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
+  target_compile_options(cairn_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:-fzero-init-padding-bits=unions>)
+endif()
 target_compile_definitions(cairn_flags INTERFACE _POSIX_C_SOURCE=200809L _DEFAULT_SOURCE _GNU_SOURCE
   $<$<BOOL:${CAIRN_HAVE_XXH_DISPATCH}>:CAIRN_HAVE_XXH_DISPATCH>)
 target_include_directories(cairn_flags INTERFACE

@@ -88,7 +88,7 @@ cairn_status cairn_dir_list(const char *path, bool (*keep)(const char *name), ca
 
 void cairn_names_free(cairn_names *list)
 {
-    for (size_t i = 0; i < list->count; i++) {
+    for (size_t i = 0; list->names != nullptr && i < list->count; i++) {
         free(list->names[i]);
     }
     free(list->names);

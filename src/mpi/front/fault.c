@@ -167,7 +167,7 @@ MPI_Comm fault_quiet(void)
 /* Open MPI checks a datatype even when there is nothing to pack. */
 bool fault_is_bad_type(MPI_Datatype type)
 {
-    char nothing;
+    char nothing = 0;
     const bool is_bad =
         type == MPI_DATATYPE_NULL ||
         (types_known_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);

@@ -73,8 +73,7 @@ static void check_input_files(cairn_check *check, const char *place)
         [CAIRN_RESUME_WARNS_ALONE] = "that does not prevent a resume",
         [CAIRN_RESUME_WARNS] = "that does not prevent a resume",
         [CAIRN_RESUME_ASKS_ALONE] = "that does not prevent `cairn resume`, or the resume of a task of an array",
-        [CAIRN_RESUME_ASKS] = "`cairn resume` continues (unless the job has yet to read the old contents), but a "
-                              "repeated command does not",
+        [CAIRN_RESUME_ASKS] = "a repeated command is refused, but `cairn resume` may continue",
     };
     cairn_input_changes changes;
     cairn_error error;

@@ -340,7 +340,7 @@ CAIRN_WRAPPER int siginterrupt(int signal, int interrupts)
 {
     struct sigaction action;
 
-    if (sigaction(signal, NULL, &action) != 0) {
+    if (sigaction(signal, NULL, &action) != 0 || signal < 1 || signal >= NSIG) {
         return -1;
     }
     if (interrupts != 0) {

@@ -144,7 +144,8 @@ echo "- a job script and its step: a resume says so, and an edited script goes o
 fresh
 job=$work/job.sh dir=$room/state/run
 echo 1 | tee "$work"/{first,second,third,fourth,later,own} >/dev/null
-if ! cc -static -x c -o "$work/static" - <<<'int open(); int main(void) { return open("fourth", 0) < 0; }' 2>/dev/null; then
+if ! cc -static -include fcntl.h -x c -o "$work/static" - \
+    <<<'int main(void) { return open("fourth", 0) < 0; }' 2>/dev/null; then
     left_out "a static program: none can be linked"
     printf '#!/bin/sh\ncat fourth\n' >"$work/static" && chmod +x "$work/static"
 fi
