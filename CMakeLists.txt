@@ -53,7 +53,8 @@ add_link_options(LINKER:--as-needed,--build-id)
 add_library(cairn_flags INTERFACE)
 target_compile_options(cairn_flags INTERFACE
   -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wundef
-  $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-math-errno -ffp-contract=off)
+  $<$<BOOL:${CAIRN_WERROR}>:-Werror> -fno-math-errno -ffp-contract=off
+  $<$<COMPILE_LANG_AND_ID:C,Clang>:-Wno-enum-float-conversion>) # enumerators also serve as constants
 # Since GCC 15, {0} would clear only the first member of a union.
 if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_GREATER_EQUAL 15)
   target_compile_options(cairn_flags INTERFACE $<$<COMPILE_LANGUAGE:C>:-fzero-init-padding-bits=unions>)
