@@ -10,12 +10,12 @@ set(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)
 set(libraries ${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu)
 set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
 set(ENV{PKG_CONFIG_LIBDIR} ${libraries}/pkgconfig:${CMAKE_SYSROOT}/usr/share/pkgconfig)
-# Distributions compile with pointer authentication and BTI. The compiler would prefer the headers of
-# its own package of glibc, which do not fit the tree's.
+# Distributions compile with pointer authentication and BTI. The compiler does not know the
+# directories in which Debian keeps the files of one processor.
 set(CMAKE_C_FLAGS_INIT "-mbranch-protection=standard -isystem ${CMAKE_SYSROOT}/usr/include/aarch64-linux-gnu \
 -isystem ${CMAKE_SYSROOT}/usr/include")
 foreach(kind EXE SHARED MODULE)
-  set(CMAKE_${kind}_LINKER_FLAGS_INIT -Wl,-rpath-link,${libraries})
+  set(CMAKE_${kind}_LINKER_FLAGS_INIT "-B${libraries} -Wl,-rpath-link,${libraries}")
 endforeach()
 
 # The compiler wrappers of MPI and HDF5 cannot run here.

@@ -237,7 +237,7 @@ void jn_mark_image(const cairn_journal *journal, const char *path)
 /* `cut` is the attempt to which the mark's writer goes back, as far as that is known. */
 static void review_image(const cairn_journal *journal, const char *mark, uint64_t cut, bool force)
 {
-    char changed[CAIRN_PATH_BYTES];
+    char changed[CAIRN_PATH_BYTES] = "";
     const cairn_inexact finding = jn_finding_of(&journal->options, changed);
     uint64_t attempt = 0;
 
