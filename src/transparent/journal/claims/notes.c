@@ -138,6 +138,11 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
     return CAIRN_OK;
 }
 
+void jn_sharing_report(const jn_sharing *sharing)
+{
+    (void)report_notes(sharing, sharing->restored, true, nullptr);
+}
+
 /* Enters the open files that other parts have changed into sharing->changed. Any other change
  * outranks an append. Returns false without memory. */
 static bool read_changes(jn_sharing *sharing)

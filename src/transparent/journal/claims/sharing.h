@@ -190,6 +190,9 @@ void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot);
 /* notes.c */
 /* Refuses what jn_sharing_undo would refuse for the snapshot `restored`, and writes nothing. */
 cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error);
+/* After that check, for one who rolls back another part's files: makes the findings of
+ * jn_sharing_undo now, since they need the files as they are. */
+void jn_sharing_report(const jn_sharing *sharing);
 /* Before an undo to this snapshot. CAIRN_E_MISMATCH: another part has made it impossible. */
 cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error);
 /* Reads the notes again. Returns whether that has added a file to `changed`. */

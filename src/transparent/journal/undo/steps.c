@@ -54,6 +54,7 @@ static void allow_changes(jn_alone *alone, const cairn_journal *host)
         (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits, .separates_guards = true};
     jn_use_present_path(journal, journal->directory);
     alone->mount = cairn_fs_mount_id(journal->directory);
+    alone->sharing.options = &journal->options;
     alone->sharing.claimer.part = journal->options.step;
     memcpy(alone->sharing.dir, host->temporary.scratch.dir, sizeof alone->sharing.dir);
     jn_neighbours_open(journal);
@@ -353,6 +354,7 @@ cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *erro
         if (step->is_checked && has_files_here(&u->plan)) {
             announce(&rebuild->journal->options, u);
             mark_if_changed(u);
+            jn_sharing_report(&step->alone.sharing);
             status = conclude(step, u->is_copy && !u->has_remote ? apply_in_copy(u) : apply_step(u), error);
         }
     }
