@@ -16,6 +16,8 @@
 #define SAMPLES      16
 #define SAMPLE_BYTES ((size_t)1024)
 
+static constexpr uint64_t TWIN_BYTES_MAX = 1 << 20; /* up to this size, equal times prove nothing */
+
 static uint64_t nanoseconds(struct timespec time)
 {
     return ((uint64_t)time.tv_sec * 1000000000) + (uint64_t)time.tv_nsec;
@@ -156,7 +158,8 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
     if (!cairn_facts_have_digest(expected)) {
         return is_longer ? CAIRN_FILE_LONGER : by_time;
     }
-    if (cairn_facts_are_untouched(expected, now)) {
+    /* The path may lead to another file by now, which was made in the same tick of the clock. */
+    if (expected->size > TWIN_BYTES_MAX && cairn_facts_are_untouched(expected, now)) {
         return CAIRN_FILE_SAME;
     }
     const int failure = read_like(expected, file);

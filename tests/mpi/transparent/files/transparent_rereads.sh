@@ -256,6 +256,17 @@ else
     left_out "a static program: none can be linked"
 fi
 
+begin_case "a link leads to another case, whose input has the same size and times"
+mkdir "$work"/{first,second} && ln -s first "$work/case"
+{ echo old >&3 && echo new >&4; } 3>"$work/first/deck" 4>"$work/second/deck"
+sleep 3 # Cairn trusts no time that is more recent.
+# shellcheck disable=SC2016 # for the job
+begin_bash 'read -r deck <case/deck; gate 1; echo "result $deck"'
+await_gate 1
+ln -sfn second "$work/case"
+kill_program 0
+expect_end old
+
 echo "--- without copies"
 
 begin_case "a large input: a relaunch and a resume are refused, and nothing is lost"
