@@ -138,6 +138,8 @@ void cairn_run_steps_free(cairn_run_steps *steps);
 
 /* These return NULL if there is no memory. */
 json_t *cairn_run_status_json(const cairn_run_status *status);
+/* Its member "inexact", which is read from status->dir. */
+json_t *cairn_run_findings_json(const cairn_run_status *status);
 json_t *cairn_run_time_json(double time); /* "2026-11-22T14:03:05.250Z", or null for 0 */
 
 #endif

@@ -183,7 +183,7 @@ static void add_finding(void *array, const cairn_inexact_entry *entry)
                                                  optional_text(entry->exact), "text", string_of(entry->text)));
 }
 
-static json_t *findings_json(const cairn_run_status *status)
+json_t *cairn_run_findings_json(const cairn_run_status *status)
 {
     json_t *const array = json_array();
 
@@ -205,7 +205,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"phase", optional_text(cairn_run_phase_names[status->phase])},
         {"reason", optional_text(status->reason)},
         {"warning", optional_text(status->warning)},
-        {"inexact", findings_json(status)},
+        {"inexact", cairn_run_findings_json(status)},
         {"note", optional_text(status->note)},
         {"deadlock", optional_text(status->deadlock)},
         {"run", optional_text(record != NULL ? record->run : NULL)},

@@ -154,6 +154,20 @@ void serve_job_get(serve_request *r)
     serve_respond_tagged_json(r, value);
 }
 
+static json_t *findings_json(const serve_server *server, const serve_job *job)
+{
+    json_t *const findings = cairn_run_findings_json(&job->status);
+
+    for (size_t i = 0; i < json_array_size(findings); i++) {
+        const json_t *const finding = json_array_get(findings, i);
+
+        hide_paths_in(server, json_object_get(finding, "file"));
+        hide_paths_in(server, json_object_get(finding, "exact"));
+        hide_paths_in(server, json_object_get(finding, "text"));
+    }
+    return findings;
+}
+
 void serve_summary_get(serve_request *r)
 {
     const serve_job *job = serve_requested_checked_job(r);
@@ -172,6 +186,7 @@ void serve_summary_get(serve_request *r)
     if (resume != NULL && strstr(resume, " resume ") != NULL) {
         (void)json_object_set_new(value, "resume", json_sprintf("cairn%s", strstr(resume, " resume ")));
     }
+    (void)json_object_set_new(value, "inexact", findings_json(r->server, job));
     hide_paths_in(r->server, json_object_get(value, "reason"));
     hide_paths_in(r->server, json_object_get(value, "warning"));
     hide_paths_in(r->server, json_object_get(value, "note"));
