@@ -8,11 +8,11 @@
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/step.h"
-#include "transparent/image/tree.h"
 
 #include <float.h>
 #include <inttypes.h>
@@ -78,7 +78,7 @@ static void catch_signal(int number)
 
 static int fail(const char *dir, int exit_status, const char *text)
 {
-    is_put_off = exit_status == CAIRN_EXIT_AGAIN || strstr(text, CAIRN_TREE_HELD) != NULL;
+    is_put_off = exit_status == CAIRN_EXIT_AGAIN || strstr(text, CAIRN_OBSTACLE_HELD) != NULL;
     if (!is_quiet) {
         (void)fprintf(stderr, "cairn: snapshot: %s: %s\n", dir, text);
     }

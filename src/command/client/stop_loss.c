@@ -7,7 +7,6 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/steps/step.h"
-#include "transparent/image/tree.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -132,7 +131,7 @@ bool cairn_stop_would_lose(const char *dir, char text[static CAIRN_STOP_LOSS_BYT
 
 bool cairn_stop_awaits_hold(const char *text)
 {
-    return strstr(text, CAIRN_TREE_HELD) != NULL;
+    return strstr(text, CAIRN_OBSTACLE_HELD) != NULL;
 }
 
 size_t cairn_stop_count_declined(const char *dir, char text[static CAIRN_STOP_LOSS_BYTES])

@@ -58,6 +58,9 @@ cairn_leftovers cairn_leftovers_read(const char *dir);
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
 void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
 
+/* It is part of an obstacle's text if that is `cairn hold`. */
+#define CAIRN_OBSTACLE_HELD "keeps snapshots away"
+
 /* The end of the first warning of an obstacle. */
 #define CAIRN_OBSTACLE_ADVICE ". If the program continues from its own restart files, add --own-restart"
 

@@ -13,6 +13,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "transparent/companion/native.h"
@@ -158,7 +159,7 @@ static void report(const companion *c, const cairn_refusal *found)
 /* The job has asked for a hold, so that gets a warning only if it puts off a snapshot for long. */
 static bool is_hold(const char *cause)
 {
-    return strstr(cause, CAIRN_TREE_HELD) != NULL;
+    return strstr(cause, CAIRN_OBSTACLE_HELD) != NULL;
 }
 
 /* A connection that a stop would close must not hide an obstacle that prevents a stop too. */

@@ -14,6 +14,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
 #include "transparent/image/bare/owner.h"
 #include "transparent/image/blocked_call.h"
 #include "transparent/image/thread_status.h"
@@ -476,12 +477,12 @@ static cairn_status check_hold(const cairn_tree *tree, cairn_error *error)
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
 
     if (tree->is_held) {
-        return cairn_fail(error, CAIRN_E_BUSY, "`cairn hold` " CAIRN_TREE_HELD " until the step ends");
+        return cairn_fail(error, CAIRN_E_BUSY, "`cairn hold` " CAIRN_OBSTACLE_HELD " until the step ends");
     }
     if (fcntl(tree->control_fd, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
         return CAIRN_OK;
     }
-    return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, CAIRN_TREE_HELD " until its command ends");
+    return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, CAIRN_OBSTACLE_HELD " until its command ends");
 }
 
 cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_tree_attempt attempt, cairn_status status,

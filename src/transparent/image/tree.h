@@ -126,8 +126,6 @@ bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
  * has something that cannot be saved, which the error names. CAIRN_E_PEER: the program has
  * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
-/* It is part of the error if `cairn hold` prevents a stop. */
-#define CAIRN_TREE_HELD "keeps snapshots away"
 
 typedef struct cairn_tree_attempt {
     uint64_t newest; /* committed snapshot; 0: none */

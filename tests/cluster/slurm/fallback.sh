@@ -65,14 +65,15 @@ never_fits() {
 # GROMACS holds a device that every host has, and that cannot be saved.
 continues_by_its_own_files() {
     local start checkpoints=0
-    local mdrun=(gmx_mpi mdrun -deffnm water -reprod -pin off -ntomp 1 -nsteps 12000 -cpt 0.005 -cpi)
+    local mdrun=(gmx_mpi mdrun -deffnm water -reprod -pin off -ntomp 1 -cpt 0.005 -cpi)
     begin_case "GROMACS continues from its own files, through three allocations"
     if ! command -v gmx_mpi >/dev/null; then
         left_out "$what: gmx_mpi is not installed"
         return
     fi
     cp "$top/tests/mpi/transparent/inputs/gmx/"* "$work/"
-    user sh -ec 'mkdir plain; cp water.* plain; cd plain
+    # mdrun would count the steps of its option -nsteps from the checkpoint.
+    user sh -ec 'mkdir plain; cp water.* plain; cd plain; sed -i "/^nsteps/s/=.*/= 12000/" water.mdp
         gmx_mpi solvate -cs spc216 -box 2.6 -o start.gro -p water.top
         gmx_mpi grompp -f water.mdp -c start.gro -p water.top -o water.tpr
         cp water.tpr ..; "$@"' sh "${mdrun[@]}" >"$work/plain.log" 2>&1 || show=$work/plain.log fail "$what: a plain run"

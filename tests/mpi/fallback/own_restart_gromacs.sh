@@ -13,11 +13,12 @@ readme_form=yes
 command -v gmx_mpi >/dev/null || skip "gmx_mpi is not installed"
 export OMP_NUM_THREADS=1
 cp -r "$top/tests/mpi/transparent/inputs/gmx" "$room/water"
+sed -i '/^nsteps/s/=.*/= 8000/' "$room/water/water.mdp" # mdrun -nsteps counts from the checkpoint
 run env -C "$room/water" gmx_mpi solvate -cs spc216 -box 2.6 -o start.gro -p water.top
 expect_code 0 "gmx solvate"
 run env -C "$room/water" gmx_mpi grompp -f water.mdp -c start.gro -p water.top -o water.tpr
 expect_code 0 "gmx grompp"
-mdrun=(sh -c 'exec "$@" 9<"$device"' sh gmx_mpi mdrun -deffnm water -reprod -pin off -nsteps 8000 -cpt 0.005 -cpi)
+mdrun=(sh -c 'exec "$@" 9<"$device"' sh gmx_mpi mdrun -deffnm water -reprod -pin off -cpt 0.005 -cpi)
 
 cp -r "$room/water" "$room/plain" && give "$room/plain"
 "${as_user[@]}" env -C "$room/plain" mpirun --bind-to none -n 1 "${mdrun[@]}" >"$room/plain.log" 2>&1 </dev/null &
@@ -48,10 +49,10 @@ fresh
 cp -r "$room/water/." "$work" && give "$work"
 allocation 1
 what="the repeated line"
-cp -a "$work" "$room/before"
+ls -l --inode --full-time "$work" >"$room/before"
 run_transparent -n 1 -- "${mdrun[@]}"
 expect_code 66 "$what"
-diff -r "$room/before" "$work" || fail "$what: the files were touched"
+diff "$room/before" <(ls -l --inode --full-time "$work") || fail "$what: the files were touched"
 allocation 2 --own-restart
 allocation 3
 

@@ -49,7 +49,8 @@ mask() {
 for mpi in mpich openmpi; do
     echo '#include <mpi.h>' | "mpicc.$mpi" -E -P -x c - >"$room/$mpi.h" 2>/dev/null
     python3 "$here/misuse.py" "$room/mpich.h" "$room/$mpi.h" >"$room/cases.h"
-    "mpicc.$mpi" -w "-DCASES=\"$room/cases.h\"" "$here/misuse.c" -o "$room/misuse" || give_up "$mpi: no program"
+    "mpicc.$mpi" -w -fpermissive "-DCASES=\"$room/cases.h\"" "$here/misuse.c" -o "$room/misuse" ||
+        give_up "$mpi: no program"
 
     alone survey | choose_cases >"$room/nulls"
     has_lines "$room/nulls" ': [1-9]' 300 || give_up "$mpi alone refuses too few null pointers"

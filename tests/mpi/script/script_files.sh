@@ -301,8 +301,10 @@ EOF
     open_gates overwrite && await_claim 0 P
     open_gates before && await_gate after && expect_silence
     for claim in "$dir"/steps/claims/*/*.y.1.33.*; do mv -f "$claim" "${claim%.*}.1"; done # they expire
-    await_text "$err" 'the job script changes .*/data/99, among many files that step 1 had read'
-    open_gates after && expect_end
+    await_text "$work/data/99" new
+    open_gates after && finish
+    expect_code 88 "$what"
+    expect_text "$err" 'NOT EXACT: the job script changes .*/data/99, among many files that step 1 had read' "$what"
     expect_file out old
     expect_file data/99 new
 fi

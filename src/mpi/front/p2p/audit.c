@@ -290,7 +290,7 @@ static void flush_channels(communicator *world)
     (void)schedule_do(s, "MPI_Finalize");
     for (int i = 0; i < world->size; i++) {
         if (sends[i] != 0) {
-            message_post((uint32_t)i, world->context + 1, tag, NULL, 0);
+            message_post((uint32_t)i, world->context + 1, (uint32_t)tag, NULL, 0);
         }
     }
     free(sends);

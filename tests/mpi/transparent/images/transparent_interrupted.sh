@@ -121,7 +121,7 @@ reach 2 && await_recoveries 1
 expect_completion
 
 afresh "a spare that cannot restore its rank"
-truncate -s 2M "$room/input" && chmod 644 "$room/input"
+truncate -s 17M "$room/input" && chmod 644 "$room/input" # too large for a copy
 command=(-n 3 --spares 1 --interval off -- "${steps[@]}" "1@0:open=$room/input")
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot && reach 2
