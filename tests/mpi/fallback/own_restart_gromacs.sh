@@ -20,6 +20,7 @@ run env -C "$room/water" gmx_mpi grompp -f water.mdp -c start.gro -p water.top -
 expect_code 0 "gmx grompp"
 mdrun=(sh -c 'exec "$@" 9<"$device"' sh gmx_mpi mdrun -deffnm water -reprod -pin off -cpt 0.005 -cpi)
 
+fresh
 cp -r "$room/water" "$room/plain" && give "$room/plain"
 "${as_user[@]}" env -C "$room/plain" mpirun --bind-to none -n 1 "${mdrun[@]}" >"$room/plain.log" 2>&1 </dev/null &
 plain=$!
@@ -45,7 +46,6 @@ allocation() {
     expect_code 85 "$what"
 }
 
-fresh
 cp -r "$room/water/." "$work" && give "$work"
 allocation 1
 what="the repeated line"

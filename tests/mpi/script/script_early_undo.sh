@@ -67,17 +67,17 @@ if [ -x /usr/bin/python3 ] && begins "a refusal for a mapped file comes first" "
     [ "$(head -1 "$work/old")" = X ] || fail "$what: the script's change is lost"
 fi
 
-# reads WHAT STEP FILE LINES: the second step saves the script, but not the first step.
+# reads WHAT STEP FILE LINES [STATUS]: the second step saves the script, but not the first step.
 reads() {
     begins "the script reads a file that a step has $1" "$2; pause 1; pause 3" \
         "exec 3<$3; mpirun -n 1 true 3<&-; pause 2; wait; wc -l <&3 >result" || return 0
     reach 2 && lose_job
-    resumes 0
+    resumes "${5:-0}"
     expect_lines "$work/result" "$what" "$4"
 }
 
 reads made 'seq 500000 >new' new 500000
-reads moved 'mkdir sub; mv old sub/new' sub/new 400000
+reads moved 'mkdir sub; mv old sub/new' sub/new 400000 88 # no bytes can vouch for the old name
 reads replaced 'seq 500000 >new; mv new old' old 500000
 
 # Loses a resumed job once the script has made `restored`, which is before the step has ranks.
