@@ -41,20 +41,9 @@ echo shmem | UCX_TLS=sm,self OMPI_MCA_memory=^patcher oshrun -n 2 $room/shmem sh
 echo static | mpiexec.mpich -n 2 $room/static static
 echo last | mpirun -n 2 $room/saved last
 EOF
-
-# await_relaunch STEP LIFE: a native step that has run for a few seconds needs --force for that, since
-# it has finished `results` by then.
-await_relaunch() {
-    local has_held=
-    until_true "$limit" holds_or_ended in_step "$1" has_computed "$2"
-    [ -z "$has_held" ] || return 0
-    finish
-    expect_code 66 "the relaunch of step $1"
-    resume_by_force
-    await_step "$1" "$2"
-}
-
 names=(first spawn pool shmem static last) lines=() step=0
+# A file in a cache rolls back unasked, also if a step has finished it while it could not be saved.
+mkdir "$work/.cache" && ln -s .cache/results "$work/results" && give "$work"
 begin_transparent --interval off -- "$job"
 for name in "${names[@]}"; do
     echo "- $name"
@@ -70,13 +59,9 @@ for name in "${names[@]}"; do
     pool) in_step $step kill_program 0 python3 ;;
     *) in_step $step kill_program 0 "$name" ;;
     esac
-    await_relaunch $step "$life"
-    if [ "$name" = spawn ]; then
-        life=$(in_step $step next_life)
-        kill_program 0
-        await_relaunch $step "$life"
-    fi
-    [[ $name != pool && $name != static ]] || stop_and_repeat 2>/dev/null
+    await_step $step "$life"
+    [ "$name" != spawn ] || kill_script
+    [[ $name != pool && $name != static ]] || stop_and_resume 2>/dev/null
     ln -s open "$work/$name.open"
 done
 finish
