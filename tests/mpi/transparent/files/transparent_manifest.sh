@@ -125,8 +125,8 @@ names "links and directories" 'input file early has changed' 'output directory e
     'input file '{'in/a has changed','late has grown'} 'output link link is gone' \
     'input file '{locked/a,secret}' cannot be read' 'output file staged has changed' \
     'output '{'directory tree/empty','link tree/link'}' is gone'
-expect_text "$out" 'link link is gone; .* a repeated command does not' "a link"
-expect_text "$out" 'in/a has changed; .* a repeated command does not' "an input that the job has only linked"
+expect_text "$out" 'link link is gone; a repeated command is refused' "a link"
+expect_text "$out" 'in/a has changed; a repeated command is refused' "an input that the job has only linked"
 mv "$room/away"/{link,tree} "$work" && echo 1 >"$work/in/a"
 touch "$room/gate-3"
 run_transparent "${command[@]}"
