@@ -32,7 +32,7 @@ static void restarted(void)
 
 int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 {
-    static const back_events events = {.poll = await_poll,
+    static const back_events events = {.poll = await_take,
                                        .setup_ended = communicator_started,
                                        .restarted = restarted,
                                        .rolled_back = rolled_back,

@@ -229,6 +229,13 @@ static MPI_Errhandler prepare(MPI_Errhandler handler, int code, const char *call
     return handler;
 }
 
+static void call_comm_handler(MPI_Errhandler handler, MPI_Comm handle, int code, const char *call)
+{
+    STEP_OUT;
+
+    abi_invoke_on_comm(handler, handle, code, call);
+}
+
 int communicator_error(const communicator *comm, int code, const char *call)
 {
     MPI_Comm handle = comm->own != MPI_COMM_NULL ? comm->own : MPI_COMM_WORLD;
@@ -239,7 +246,7 @@ int communicator_error(const communicator *comm, int code, const char *call)
         handle = fallback();
         handler = handler_of(handle);
     }
-    abi_invoke_on_comm(prepare(handler, code, call), handle, code, call);
+    call_comm_handler(prepare(handler, code, call), handle, code, call);
     return code;
 }
 
@@ -301,7 +308,7 @@ int MPI_Comm_call_errhandler(MPI_Comm handle, int code)
     if (communicator_of(handle, __func__) == NULL) {
         return MPI_ERR_COMM;
     }
-    abi_invoke_on_comm(prepare(handler_of(handle), code, __func__), handle, code, __func__);
+    call_comm_handler(prepare(handler_of(handle), code, __func__), handle, code, __func__);
     return MPI_SUCCESS;
 }
 
@@ -327,7 +334,10 @@ int fault_on_file(MPI_File file, int code, const char *call)
     MPI_Errhandler handler;
 
     (void)PMPI_File_get_errhandler(file, &handler);
-    abi_invoke_on_file(prepare(handler, code, call), file, code, call);
+    handler = prepare(handler, code, call);
+    STEP_OUT;
+
+    abi_invoke_on_file(handler, file, code, call);
     return code;
 }
 

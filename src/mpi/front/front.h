@@ -269,6 +269,10 @@ void window_serve(window *w, uint32_t from, const void *asks);
 extern schedule *schedule_stalled;
 bool schedule_has_stalled_besides(const schedule *s); /* which may be NULL */
 bool schedule_resume(void);                           /* false: none of them has advanced */
+/* How many calls are paused for an operation of the program (schedule.h). */
+extern unsigned schedule_pauses;
+/* Continues a nonblocking one, and lets other threads in meanwhile. false: there is none. */
+bool schedule_continue_paused(void);
 
 void schedule_arrived(const request *r); /* this receive of r->of has its message */
 bool schedule_is_complete(schedule *s);

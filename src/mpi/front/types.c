@@ -425,13 +425,28 @@ int MPI_Type_free(MPI_Datatype *type)
     return MPI_SUCCESS;
 }
 
+bool types_reduce_steps_out(MPI_Op op)
+{
+    return threads_many && !types_is_predefined_op(op);
+}
+
+static int reduce_locally(const void *in, void *inout, int count, MPI_Datatype type, MPI_Op op)
+{
+    if (!types_reduce_steps_out(op)) {
+        return PMPI_Reduce_local(in, inout, count, type, op);
+    }
+    STEP_OUT;
+
+    return PMPI_Reduce_local(in, inout, count, type, op);
+}
+
 int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op)
 {
     int code = MPI_SUCCESS;
 
     for (size_t i = 0; i < count && code == MPI_SUCCESS; i += INT_MAX) {
-        code = PMPI_Reduce_local(types_at(in, (ptrdiff_t)i, type), types_at(inout, (ptrdiff_t)i, type),
-                                 (int)(count - i < INT_MAX ? count - i : INT_MAX), type, op);
+        code = reduce_locally(types_at(in, (ptrdiff_t)i, type), types_at(inout, (ptrdiff_t)i, type),
+                              (int)(count - i < INT_MAX ? count - i : INT_MAX), type, op);
     }
     return code;
 }

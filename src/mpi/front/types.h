@@ -62,6 +62,8 @@ const struct finding_call *types_freed_by(MPI_Datatype type);
 
 /* inout = in op inout, element by element. An error code of MPI, if the operation is not for them. */
 int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op);
+/* Whether that lets other threads call MPI meanwhile, so that no handler of a message may call it. */
+bool types_reduce_steps_out(MPI_Op op);
 /* Is the operation for such elements? */
 bool types_reducible(MPI_Datatype type, MPI_Op op);
 /* Has types_reducible seen an operation that the program has created? */

@@ -415,7 +415,7 @@ bool waits_describe(cairn_blocked *record, bool waits_in_cairn)
     if (message_core == NULL) {
         return false;
     }
-    record->is_active = waits_handlers > 0 || schedule_stalled != NULL || threads_are_entering();
+    record->is_active = waits_handlers > 0 || schedule_stalled != NULL || schedule_pauses > 0 || threads_are_entering();
     if (waits_in_cairn && threads_wait == NULL) {
         record->is_active |= threads_resting() != NULL;
     } else {

@@ -1,5 +1,5 @@
 /* Several threads of each process call MPI at once: messages in a ring and among themselves,
- * collective calls, and communicators of their own.
+ * collective calls, communicators of their own, and callbacks that wait for each other.
  *
  *     layer_threads ROUNDS
  *
@@ -14,6 +14,7 @@ enum { THREADS = 4, LONG = 20000 };
 typedef struct worker {
     pthread_t thread;
     MPI_Comm on; /* its own; another one is for all */
+    MPI_Comm half;
     int number;
     int wrong;
 } worker;
@@ -64,6 +65,93 @@ static int own_communicator(const worker *w, int value)
     return value == 0 || sum % value != 0;
 }
 
+static int is_of_other_thread(const worker *w, MPI_Comm *made)
+{
+    int lowest = -1;
+    int highest = -1;
+
+    MPI_Allreduce(&w->number, &lowest, 1, MPI_INT, MPI_MIN, *made);
+    MPI_Allreduce(&w->number, &highest, 1, MPI_INT, MPI_MAX, *made);
+    MPI_Comm_free(made);
+    return lowest != w->number || highest != w->number;
+}
+
+/* The threads' calls differ only in their peer communicators, or in the high bits of their tags. */
+static int communicators_by_tags(const worker *w)
+{
+    const int high_tag = 5 + (w->number << 20);
+    const int remote_leader = rank == 0;
+    MPI_Group all;
+    MPI_Comm made;
+    int wrong;
+
+    MPI_Comm_group(for_all, &all);
+    MPI_Comm_create_group(for_all, all, high_tag, &made);
+    MPI_Group_free(&all);
+    wrong = is_of_other_thread(w, &made);
+    MPI_Intercomm_create(w->half, 0, w->on, remote_leader, 5, &made);
+    wrong += is_of_other_thread(w, &made);
+    MPI_Intercomm_create(w->half, 0, MPI_COMM_WORLD, remote_leader, high_tag, &made);
+    return wrong + is_of_other_thread(w, &made);
+}
+
+static void *ask_rank(void *answer)
+{
+    MPI_Comm_rank(MPI_COMM_WORLD, answer);
+    return NULL;
+}
+
+/* As a callback does that needs a lock, such as Python's, while its holder calls MPI. */
+static int await_call_of_other_thread(void)
+{
+    pthread_t other;
+    int answer = -1;
+
+    return pthread_create(&other, NULL, ask_rank, &answer) == 0 && pthread_join(other, NULL) == 0 && answer == rank;
+}
+
+// NOLINTNEXTLINE(readability-non-const-parameter): MPI fixes the type
+static void add_slowly(void *in, void *inout, int *count, MPI_Datatype *type)
+{
+    (void)type;
+    for (int i = 0; i < *count; i++) {
+        ((int *)inout)[i] += ((const int *)in)[i] * await_call_of_other_thread();
+    }
+}
+
+static _Thread_local int handled;
+
+// NOLINTNEXTLINE(readability-non-const-parameter): MPI fixes the type
+static void handle_slowly(MPI_Comm *comm, int *code, ...)
+{
+    (void)comm;
+    (void)code;
+    handled += await_call_of_other_thread();
+}
+
+static int callbacks(const worker *w)
+{
+    const int one = 1;
+    int sums[2] = {0};
+    MPI_Errhandler handler;
+    MPI_Request request;
+    MPI_Op add;
+
+    MPI_Op_create(add_slowly, 1, &add);
+    MPI_Iallreduce(&one, &sums[0], 1, MPI_INT, add, w->on, &request);
+    MPI_Allreduce(&one, &sums[1], 1, MPI_INT, add, w->on);
+    MPI_Wait(&request, MPI_STATUS_IGNORE);
+    MPI_Op_free(&add);
+
+    handled = 0;
+    MPI_Comm_create_errhandler(handle_slowly, &handler);
+    MPI_Comm_set_errhandler(w->half, handler);
+    MPI_Errhandler_free(&handler);
+    MPI_Send(&one, 1, MPI_INT, size, 0, w->half);
+    MPI_Comm_set_errhandler(w->half, MPI_ERRORS_ARE_FATAL);
+    return sums[0] != size || sums[1] != size || handled != 1;
+}
+
 static void *work(void *argument)
 {
     worker *w = argument;
@@ -73,6 +161,8 @@ static void *work(void *argument)
         w->wrong += ring(w, i);
         w->wrong += next_thread(w, i);
         w->wrong += own_communicator(w, i);
+        w->wrong += communicators_by_tags(w);
+        w->wrong += callbacks(w);
         MPI_Allreduce(&rank, &sum, 1, MPI_INT, MPI_SUM, w->on);
         w->wrong += sum != size * (size - 1) / 2;
     }
@@ -94,6 +184,7 @@ int main(int argc, char **argv)
     for (int i = 0; i < THREADS; i++) {
         workers[i].number = i;
         MPI_Comm_dup(MPI_COMM_WORLD, &workers[i].on);
+        MPI_Comm_split(MPI_COMM_WORLD, rank == 0, rank, &workers[i].half);
     }
     for (int i = 0; i < THREADS && level == MPI_THREAD_MULTIPLE; i++) {
         if (pthread_create(&workers[i].thread, NULL, work, &workers[i]) != 0) {

@@ -8,6 +8,7 @@
  * not do the pairs exchange their signatures, to find out which of them differ. */
 #include "mpi/front/coll/check.h"
 
+#include "foundation/base/mix.h"
 #include "foundation/os/rank/site.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/topology.h"
@@ -72,14 +73,6 @@ struct call_check {
     summary own, merged, result;
     summary received[]; /* [children] */
 };
-
-static uint64_t mix(uint64_t x)
-{
-    x = (x + 1) * UINT64_C(0x9e3779b97f4a7c15);
-    x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-    return x ^ x >> 31;
-}
 
 /* ---------------------------------------------------------------- comparing calls */
 
@@ -410,7 +403,7 @@ static uint64_t weight(bool of_senders, bool in_second_group, int first, int end
 {
     const uint64_t salt = (uint64_t)(2 * of_senders + in_second_group) << 32;
 
-    return mix(salt + (uint64_t)end) - mix(salt + (uint64_t)first);
+    return cairn_mix(salt + (uint64_t)end) - cairn_mix(salt + (uint64_t)first);
 }
 
 /* The piece with this index goes to, or comes from, each of these peers. */
@@ -536,7 +529,7 @@ void check_arguments(communicator *c, int count, const int *numbers, const int *
     uint64_t *hash = &schedule_check(s)->own.first.arguments;
 
     for (int i = 0; i < count; i++) {
-        *hash = mix(*hash + (numbers != NULL ? (uint64_t)numbers[i] << 1 : 0) + (flags != NULL && flags[i] != 0));
+        *hash = cairn_mix(*hash + (numbers != NULL ? (uint64_t)numbers[i] << 1 : 0) + (flags != NULL && flags[i] != 0));
     }
     (void)schedule_do(s, threads_call);
 }

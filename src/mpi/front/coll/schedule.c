@@ -1,5 +1,6 @@
 #include "mpi/front/coll/schedule.h"
 
+#include "foundation/base/invariant.h"
 #include "mpi/front/coll/check.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/p2p/await.h"
@@ -53,13 +54,15 @@ struct schedule {
     bool is_starting;
     schedule *next_stalled;
     bool is_stalled;
+    schedule *next_paused;
+    bool is_paused;    /* until the program's operation has returned */
     bool *has_met_old; /* see schedule_greet */
     step *steps;
     uint32_t count, capacity;
     unsigned at;    /* the next one to begin */
     unsigned first; /* whose request is not freed */
     unsigned look;  /* no receive before this one is open */
-    unsigned open;  /* receives, and one more while steps are begun or it is stalled */
+    unsigned open;  /* receives, and one more while steps are begun or it is stalled or paused */
     /* Under --watch mpi the first steps compare the call with those of the other ranks. */
     call_check *check;
     uint32_t check_steps;
@@ -72,7 +75,9 @@ struct schedule {
 };
 
 schedule *schedule_stalled;
+unsigned schedule_pauses;
 
+static schedule *paused; /* nonblocking calls that no thread has taken up yet */
 static schedule *spare;
 /* Nonblocking calls that have steps left to begin, by their number; the newest first. */
 static schedule *starting[STAMP_NUMBERS];
@@ -368,6 +373,30 @@ static bool can_continue(schedule *s)
     return finish_begun(s) || !needs_sends;
 }
 
+static void pause_call(schedule *s)
+{
+    s->is_paused = true;
+    schedule_pauses++;
+    if (s->holds) {
+        s->next_paused = paused;
+        paused = s;
+    }
+}
+
+/* Begins the steps up to the next schedule_then. */
+static void begin_round(schedule *s)
+{
+    while (s->at < s->count && s->steps[s->at].kind < STEP_THEN) {
+        if (s->steps[s->at].kind == STEP_REDUCE && types_reduce_steps_out(s->steps[s->at].op)) {
+            pause_call(s);
+            return;
+        }
+        carry_out(s, &s->steps[s->at++]);
+    }
+    s->at += s->at < s->count;
+    s->open--;
+}
+
 static void begin_steps(schedule *s)
 {
     while (s->open == 0 && s->at < s->count) {
@@ -380,11 +409,7 @@ static void begin_steps(schedule *s)
             return;
         }
         s->open = 1;
-        while (s->at < s->count && s->steps[s->at].kind < STEP_THEN) {
-            carry_out(s, &s->steps[s->at++]);
-        }
-        s->at += s->at < s->count;
-        s->open--;
+        begin_round(s);
     }
 }
 
@@ -394,6 +419,29 @@ static void advance(schedule *s)
         begin_steps(s);
         s = s->is_starting && s->earlier == NULL && s->at == s->count ? end_starting(s) : NULL;
     }
+}
+
+static void continue_paused(schedule *s)
+{
+    CAIRN_ASSERT(waits_handlers == 0);
+    carry_out(s, &s->steps[s->at]);
+    s->at++;
+    s->is_paused = false;
+    schedule_pauses--;
+    begin_round(s);
+    advance(s);
+}
+
+bool schedule_continue_paused(void)
+{
+    schedule *s = paused;
+
+    if (s == NULL) {
+        return false;
+    }
+    paused = s->next_paused;
+    continue_paused(s);
+    return true;
 }
 
 bool schedule_has_stalled_besides(const schedule *s)
@@ -488,7 +536,7 @@ bool schedule_follows_another(const schedule *s)
 
 const request *schedule_awaits(schedule *s)
 {
-    if (s->earlier != NULL) {
+    if (s->earlier != NULL || s->is_paused) {
         return NULL;
     }
     if (s->is_stalled || s->open == 0) { /* finish_begun has stopped at a send, unless it was not called */
@@ -546,6 +594,8 @@ void schedule_undone(void)
 {
     begun = doing = 0;
     schedule_stalled = NULL;
+    paused = NULL;
+    schedule_pauses = 0;
     memset((void *)starting, 0, sizeof starting);
     if (kept == 0) {
         drop_operations();
@@ -587,7 +637,11 @@ void schedule_run(schedule *s)
     WAIT_FOR(.kind = WAIT_SCHEDULE, .schedule = s);
 
     while (!schedule_is_complete(s)) {
-        await_schedule(s);
+        if (s->is_paused) {
+            continue_paused(s);
+        } else {
+            await_schedule(s);
+        }
     }
     back_attend(false);
     doing--;
@@ -655,6 +709,7 @@ void schedule_start(schedule *s)
     }
     s->at = s->first = s->look = s->open = 0;
     s->is_stalled = false;
+    s->is_paused = false;
     s->error = MPI_SUCCESS;
     start_nonblocking(s);
 }

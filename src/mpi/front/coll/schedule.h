@@ -6,7 +6,11 @@
  * written.
  *
  * No step waits. A call whose next steps need the end of a send is stalled, and any wait or test of
- * the rank resumes it (p2p/await.c). */
+ * the rank resumes it (p2p/await.c).
+ *
+ * With threads, an operation of the program may wait for a thread that is about to call MPI. So it
+ * must run outside the gate (threads.h), which a message's handler cannot leave. The call is *paused*
+ * before such a step. Its own thread continues a blocking call, and any wait or test another. */
 #ifndef CAIRN_MPI_SCHEDULE_H
 #define CAIRN_MPI_SCHEDULE_H
 

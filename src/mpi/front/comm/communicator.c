@@ -7,8 +7,12 @@
  *
  *     0 .. BLOCK                agreed on and reused; they fit the word of a short message
  *     BLOCK .. + LATE_NUMBERS   a share for each process, given out without agreement, never reused
- *     above                     agreed on and reused, once the first range is full */
+ *     above                     agreed on and reused, once the first range is full
+ *
+ * With threads only the second range is given out. The third then keeps calls apart that create
+ * communicators at the same time without a parent of their own. */
 #include "mpi/front/comm/communicator.h"
+#include "foundation/base/mix.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
@@ -354,6 +358,16 @@ communicator *communicator_among(const communicator *parent, int size, const uin
     among->first_tag = SCHEDULE_TAGS * (1 + tag);
     among->users = 2; /* it is in no list */
     return among;
+}
+
+uint32_t communicator_context_apart(const communicator *parent, uint64_t name)
+{
+    const uint32_t first = BLOCK + LATE_NUMBERS;
+
+    if (!late_alone || collective_has_old_ranks || collective_has_oldest_ranks) {
+        return parent->context;
+    }
+    return 2 * (first + (uint32_t)(cairn_mix(cairn_mix(parent->context) ^ name) % (NO_NUMBER - first)));
 }
 
 void communicator_forget(communicator *among)

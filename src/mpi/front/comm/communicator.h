@@ -23,6 +23,9 @@ communicator *communicator_numbered_later(const communicator *c, schedule *s);
 /* These processes, for collective calls until it is forgotten. Only they take part. With another
  * tag, others can do the same at the same time. */
 communicator *communicator_among(const communicator *parent, int size, const uint32_t *members, uint32_t tag);
+/* The context for such a call. Threads may make several at once, which must differ in `parent` or in
+ * `name`, and tags are too few to keep those apart. Without threads it is the parent's. */
+uint32_t communicator_context_apart(const communicator *parent, uint64_t name);
 void communicator_forget(communicator *among);
 
 /* fault.c: in MPI_Init. */

@@ -1,5 +1,6 @@
-/* MPI 4's communicators without a parent. They are made in the context of MPI_COMM_WORLD, where the
- * program's string keeps the calls of different threads apart. */
+/* MPI 4's communicators without a parent. MPI_COMM_WORLD stands in for one, and the program's string
+ * keeps the calls of different threads apart. */
+#include "foundation/base/mix.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/large.h"
 
@@ -11,6 +12,16 @@ static uint32_t tag_of(const char *text)
         hash = hash * 31 + (unsigned char)*text;
     }
     return AMONG_NEW + hash % AMONG_NEW_TAGS;
+}
+
+static uint64_t name_of(const char *text)
+{
+    uint64_t name = 0;
+
+    for (; *text != '\0'; text++) {
+        name = cairn_mix(name ^ (unsigned char)*text);
+    }
+    return name;
 }
 
 /* An error of such a call goes to the handler that it names, which needs a communicator. */
@@ -56,6 +67,8 @@ NEWER_FUNCTION(MPI_Comm_create_from_group, MPI_Group group, const char *tag, MPI
         return MPI_SUCCESS;
     }
     communicator *among = communicator_among(world, members->size, members->members, tag_of(tag));
+
+    among->context = communicator_context_apart(world, name_of(tag));
     const int code = communicator_create(__func__, among, members->size, members->members, out);
 
     communicator_forget(among);
@@ -99,6 +112,7 @@ NEWER_FUNCTION(MPI_Intercomm_create_from_groups, MPI_Group local_group, int loca
     const side theirs = {remote->size, remote->members};
     communicator *among = inter_among(world, &mine, &theirs, tag_of(tag), &(int){0});
 
+    among->context = communicator_context_apart(world, name_of(tag));
     code = communicator_create_inter(__func__, among, world, &mine, &theirs, out);
     communicator_forget(among);
     return finish(code, info, handler, out);

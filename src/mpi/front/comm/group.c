@@ -361,6 +361,7 @@ int MPI_Comm_create_group(MPI_Comm handle, MPI_Group members, int tag, MPI_Comm 
     *out = MPI_COMM_NULL;
     if (roster_rank(g, back_rank()) != MPI_UNDEFINED) {
         among = communicator_among(c, g->size, g->members, (uint32_t)tag % AMONG_GROUP_TAGS);
+        among->context = communicator_context_apart(c, (uint32_t)tag);
         code = communicator_create("MPI_Comm_create_group", among, g->size, g->members, out);
         communicator_forget(among);
     }

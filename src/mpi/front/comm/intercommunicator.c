@@ -1,4 +1,5 @@
 /* Intercommunicators: two groups, whose processes exchange messages with those of the other one. */
+#include "foundation/base/mix.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/communicator.h"
@@ -30,6 +31,14 @@ communicator *inter_both(const communicator *c, int *first)
 
 /* ---------------------------------------------------------------- making one */
 
+/* Calls that are made at once differ in `peers`, in the tag or in their leaders. */
+static uint32_t context_of_leaders(const communicator *peers, int leader, int tag)
+{
+    const uint64_t pair = cairn_mix(back_rank()) + cairn_mix(peers->members[leader]);
+
+    return communicator_context_apart(peers, pair ^ (uint32_t)tag);
+}
+
 /* With the leader of the other side. The program's messages have another context. */
 static void swap_with_leader(communicator *peers, int leader, int tag, const void *out, int out_count, void *in,
                              int in_count)
@@ -38,8 +47,8 @@ static void swap_with_leader(communicator *peers, int leader, int tag, const voi
     request *receive = request_new(REQUEST_RECEIVE, peers, in, in_count, MPI_UINT32_T, leader, apart);
     request *send = request_new(REQUEST_SEND, peers, out, out_count, MPI_UINT32_T, leader, apart);
 
-    receive->context++;
-    send->context++;
+    receive->context = context_of_leaders(peers, leader, tag) + 1;
+    send->context = receive->context;
     request_start(receive);
     request_do_send(send);
     request_wait(receive);
@@ -61,7 +70,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
     communicator *c = communicator_within(local, call);
     communicator *with = NULL;
     communicator *among;
-    uint32_t told[2] = {0, 0}; /* the size of the other side, and the tag, which leaders know */
+    uint32_t told[2] = {0, 0}; /* the size of the other side, and the call's name, which leaders know */
     uint32_t own_size;
     uint32_t *remote;
     side theirs;
@@ -87,7 +96,7 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
         }
         own_size = (uint32_t)c->size;
         swap_with_leader(with, remote_leader, tag, &own_size, 1, &told[0], 1);
-        told[1] = (uint32_t)tag;
+        told[1] = (uint32_t)tag + (context_of_leaders(with, remote_leader, tag) - with->context);
     }
     give_to_all(c, told, 2, leader);
     remote = memory_alloc(told[0] * sizeof *remote);
@@ -102,8 +111,10 @@ int MPI_Intercomm_create(MPI_Comm local, int leader, MPI_Comm peers, int remote_
             return communicator_error(c, MPI_ERR_COMM, call); /* a process is on both sides */
         }
     }
-    among = inter_among(communicator_of(MPI_COMM_WORLD, call), &(side){c->size, c->members}, &theirs,
-                        AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
+    const communicator *world = communicator_of(MPI_COMM_WORLD, call);
+
+    among = inter_among(world, &(side){c->size, c->members}, &theirs, AMONG_NEW + told[1] % AMONG_NEW_TAGS, &first);
+    among->context = communicator_context_apart(world, told[1]);
     code = communicator_create_inter(call, among, c, &(side){c->size, c->members}, &theirs, out);
     communicator_forget(among);
     free(remote);

@@ -45,7 +45,7 @@ inline bool await_is_alone(unsigned own)
 
 /* ---------------------------------------------------------------- one round */
 
-bool await_poll(uint32_t from)
+bool await_take(uint32_t from)
 {
     static unsigned polls;
     const bool has_taken = message_poll(from);
@@ -57,6 +57,16 @@ bool await_poll(uint32_t from)
     }
     if (schedule_stalled != NULL && (!has_taken || ++polls % POLLS_A_RESUME == 0)) {
         return schedule_resume() || has_taken;
+    }
+    return has_taken;
+}
+
+bool await_poll(uint32_t from)
+{
+    const bool has_taken = await_take(from);
+
+    if (schedule_pauses > 0 && !threads_is_background()) {
+        return schedule_continue_paused() || has_taken;
     }
     return has_taken;
 }

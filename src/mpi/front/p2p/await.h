@@ -28,5 +28,7 @@ bool await_message_or_end(uint32_t from);
 /* One round that does not wait, for a program that tests. false: there was nothing to do. */
 bool await_poll(uint32_t from);
 bool await_poll_for(const request *r);
+/* The same for the back, within whose calls no other thread may enter. */
+bool await_take(uint32_t from);
 
 #endif

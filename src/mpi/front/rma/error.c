@@ -30,13 +30,28 @@ void window_errors_are_fatal(MPI_Win handle)
     (void)PMPI_Win_set_errhandler(handle, fatal);
 }
 
+static bool is_fatal(MPI_Win handle)
+{
+    MPI_Errhandler handler;
+
+    (void)PMPI_Win_get_errhandler(handle, &handler);
+    (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
+    return handler == fatal;
+}
+
 int window_error(const window *w, int code, const char *call)
 {
     if (ABI_ERRORS_FALL_BACK && !w->has_handler) {
         return fault_without_object(code, call);
     }
     failing_call = call;
-    abi_invoke_on_window(w->handle, code, call);
+    if (is_fatal(w->handle)) {
+        abi_invoke_on_window(w->handle, code, call);
+    } else {
+        STEP_OUT;
+
+        abi_invoke_on_window(w->handle, code, call);
+    }
     failing_call = NULL;
     fault_forget();
     return code;
