@@ -29,4 +29,9 @@ static const char released_counted_row[] = "\n"
                                            "3 r 4 1799219765757009871 0 c085f7b28c3d31818cf215b4bfbe1adf 0 "
                                            "dbd3f2700000000 0 0 18f81cd82ed1c33f 1 1a4 case.dat #b43e9472\n";
 
+/* The directory has held a.dat and big. */
+static const char released_listing_row[] = "\n"
+                                           "3 y 10 0 0 7439038e86af362b4526f178acf54b11 0 "
+                                           "b136396100000000 0 0 18f8cd345ce494d7 1 180 ./ #7e6f4b32\n";
+
 #endif

@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/input_files/compact.h"
+#include "foundation/rundir/input_files/listings.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
@@ -183,6 +184,24 @@ static void reads_a_counted_row(void)
     end();
 }
 
+static void finds_the_copy_of_a_released_listing(void)
+{
+    cairn_input_note row = {.kind = CAIRN_NOTED_LISTING};
+    cairn_input_list list;
+    cairn_strings entries;
+
+    begin();
+    cairn_listing_keep(&notes, &row,
+                       &(cairn_strings){.items = (char *[]){(char[]){"a.dat"}, (char[]){"big"}}, .count = 2});
+    put(notes.path, released_listing_row, strlen(released_listing_row));
+    CU_ASSERT_FATAL(cairn_input_list_read("dir", RUN, &list, NULL) == CAIRN_OK && list.count == 1);
+    CU_ASSERT(cairn_listing_recall(&notes, list.items, &entries));
+    CU_ASSERT(entries.count == 2 && cairn_listing_has(&entries, "big"));
+    cairn_strings_free(&entries);
+    cairn_input_list_free(&list);
+    end();
+}
+
 /* The file is gone all along, and is named whenever the rows rely on it. */
 static void only_a_closed_output_is_compared(void)
 {
@@ -304,6 +323,7 @@ static void compaction_keeps_the_meaning(void)
 
 UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_meaning},
           {"reads the rows of an output", reads_the_rows_of_an_output}, {"reads a counted row", reads_a_counted_row},
+          {"finds the copy of a released listing", finds_the_copy_of_a_released_listing},
           {"only a closed output is compared", only_a_closed_output_is_compared},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},

@@ -12,15 +12,17 @@
 #define CAIRN_LOOKUP_FILE_GETATTR 468
 
 #ifdef SYS_stat
-#define CAIRN_OLDER_LOOKUPS(X) X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents) X(SYS_readlink)
+#define CAIRN_OLDER_LOOKUPS(X) X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_readlink)
+#define CAIRN_LISTINGS(X)      X(SYS_getdents64) X(SYS_getdents)
 #else
 #define CAIRN_OLDER_LOOKUPS(X)
+#define CAIRN_LISTINGS(X) X(SYS_getdents64)
 #endif
 
-/* All but newfstatat and statx, which also examine descriptors. */
+/* All but the listings, and newfstatat and statx, which also examine descriptors. */
 /* clang-format off */
 #define CAIRN_LOOKUPS(X)                                                                                               \
-    X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) X(SYS_readlinkat) X(SYS_statfs) X(SYS_execveat)      \
+    X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_readlinkat) X(SYS_statfs) X(SYS_execveat)                        \
     X(SYS_getxattr) X(SYS_lgetxattr) X(SYS_listxattr) X(SYS_llistxattr) X(CAIRN_LOOKUP_GETXATTRAT)                     \
     X(CAIRN_LOOKUP_LISTXATTRAT) X(CAIRN_LOOKUP_FILE_GETATTR) CAIRN_OLDER_LOOKUPS(X)
 /* clang-format on */

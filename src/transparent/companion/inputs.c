@@ -4,6 +4,9 @@
  * before the call is made, and a small file is copied. After a rollback it is matched with the pending
  * reads (foundation/rundir/input_files/pending.h), and may be answered with such a copy.
  *
+ * A listing of a directory is counted too. Repeated work gets the names that it had the first time, but
+ * sees the job's own files as they are.
+ *
  * The agents put each opened path into a slot of the control block, also if the open has passed the
  * journal. A thread here empties the slots every PAUSE_SECONDS, or sooner if they fill. After a pause
  * without an open, it sleeps until the next one wakes it. It notes the reads that were not counted, once
@@ -17,6 +20,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
@@ -26,11 +30,13 @@
 #include "foundation/rundir/inexact.h"
 #include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/input_files/kept.h"
+#include "foundation/rundir/input_files/listings.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/pending.h"
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
+#include "transparent/companion/relisting.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/store/disk.h"
@@ -45,6 +51,7 @@
 #define DECK_BYTES    ((uint64_t)1 << 20)
 
 #define COUNTED_MAX  512 /* reads of all files between two cuts */
+#define RELISTS_MAX  8   /* further listings of a directory that may still get its earlier names */
 #define SYNC_SECONDS 1.0 /* the least time for which the rows of counted reads stay unsynced */
 
 /* Why a path is queued. */
@@ -96,8 +103,12 @@ struct cairn_inputs {
     jn_table modes, inodes;            /* the names of such rows */
     jn_table seen;                     /* the reports of each path that were queued since the last cut */
     jn_table counted;                  /* names that have had such a read since the rollback */
+    jn_table staged;                   /* the sizes and base names of the new temporary files among them */
     jn_table counts;                   /* by name, since the last cut */
-    uint32_t count_of_all;
+    uint32_t count_of_all, count_of_listings;
+    jn_table listed;       /* by name, the directory's time at its last listing */
+    jn_table relists;      /* by name, since the rollback */
+    jn_table makers;       /* for relisting.h; only the journal's thread uses it */
     double sync_due;       /* 0: no counted read waits for that */
     cairn_pending pending; /* only `is_made` changes while a program runs */
     jn_table measured;     /* by name, the index in `facts` plus 1 */
@@ -255,6 +266,8 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
         if (exists) {
             insert(&inputs->rewritten, name);
+        }
+        if (exists || inputs->is_repeated) { /* another rank may be about to repeat a listing */
             (void)cairn_input_notes_flush(&inputs->notes, NULL);
         }
     }
@@ -526,6 +539,10 @@ static void add_counted(cairn_inputs *inputs, cairn_input_note note, cairn_pendi
     if (repeated != NULL) {
         cairn_pending_make(&inputs->pending, repeated);
     }
+    if (note.kind == CAIRN_NOTED_TEMPORARY && repeated == NULL) {
+        (void)jn_table_set(&inputs->staged, 1, note.facts.size, 1);
+        insert(&inputs->staged, cairn_path_base(note.name));
+    }
     insert(&inputs->counted, note.name);
     insert(&inputs->counted, note.target);
     add_read(inputs, note);
@@ -577,25 +594,160 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
     return next != NULL ? CAIRN_KEPT_NEXT : CAIRN_KEPT_LAST;
 }
 
-void cairn_inputs_list_kept(cairn_inputs *inputs, const char *directory, cairn_strings *names)
+/* ---------------------------------------------------------------- listings */
+
+/* The path ends with a slash. The devices of another host have other names. */
+static bool is_users_directory(const cairn_inputs *inputs, const char *path)
+{
+    const char *const workdir = inputs->notes.workdir;
+
+    if (cairn_input_is_of_kernel(path) || (cairn_starts_with(path, "/dev/") && !cairn_starts_with(path, "/dev/shm/"))) {
+        return false;
+    }
+    if (cairn_place_is_system(workdir, path) || cairn_place_is_package(path) || cairn_place_is_of_tool(workdir, path)) {
+        return false;
+    }
+    return !cairn_input_is_in_dir(&inputs->notes, path) && !cairn_path_is_within(path, inputs->tools) &&
+           !is_in_mpi_session(path);
+}
+
+/* Leaves out Cairn's entries, and those that this rank has changed. */
+static void list_present(cairn_inputs *inputs, const char *directory, const char *name, cairn_strings *entries)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_names all = {0};
+
+    entries->has_failed = cairn_dir_list(directory, NULL, &all, NULL) != CAIRN_OK;
+    (void)pthread_mutex_lock(&inputs->lock);
+    for (size_t i = 0; i < all.count; i++) {
+        if (!is_written(inputs, cairn_listing_name_in(name, all.names[i], buffer)) &&
+            !cairn_input_is_in_dir(&inputs->notes, cairn_path_join(buffer, directory, all.names[i]))) {
+            cairn_strings_add(entries, "%s", all.names[i]);
+        }
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+    cairn_names_free(&all);
+}
+
+/* Python lists a directory once more if its time has changed, and so uses up a pending listing. So a
+ * further one is new work only after the read that had followed the last. The caller holds `lock`. */
+static const cairn_pending_read *find_relisted(cairn_inputs *inputs, const char *name)
+{
+    const cairn_pending_read *const last = cairn_pending_last(&inputs->pending, name);
+    const uint32_t count = value_of(&inputs->relists, name);
+
+    if (last == NULL || count >= RELISTS_MAX || !cairn_pending_awaits_sequel(&inputs->pending, last)) {
+        return NULL;
+    }
+    set_value(&inputs->relists, name, count + 1);
+    return last;
+}
+
+/* Of a directory that is polled, only the first listings count, and those that find it changed. The
+ * caller holds `lock`. */
+static bool may_count_listing(cairn_inputs *inputs, const char *name, const struct stat *about)
+{
+    const uint32_t count = value_of(&inputs->counts, name);
+    const uint32_t time = (uint32_t)cairn_digest_of(&about->st_ctim, sizeof about->st_ctim).low | 1U;
+
+    if (inputs->count_of_listings >= COUNTED_MAX || is_written(inputs, name) ||
+        (count >= CAIRN_READS_COUNTED && time == value_of(&inputs->listed, name))) {
+        return false;
+    }
+    set_value(&inputs->counts, name, count + 1);
+    set_value(&inputs->listed, name, time);
+    inputs->count_of_listings++;
+    return true;
+}
+
+/* If the earlier names cannot be given, the rollback has looked for new inputs in the directory. */
+static void count_listing(cairn_inputs *inputs, const char *directory, const char *name, cairn_listing_edit *edit)
+{
+    cairn_input_note note = {
+        .kind = CAIRN_NOTED_LISTING, .name = name, .target = name, .origin.way = CAIRN_WAY_COUNTED};
+    cairn_strings present = {0};
+    struct stat about;
+
+    if (stat(directory, &about) != 0) {
+        return;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_pending_read *const repeated = cairn_pending_next(&inputs->pending, name);
+    const cairn_pending_read *const first = repeated != NULL ? repeated : find_relisted(inputs, name);
+    const bool is_counted = may_count_listing(inputs, name, &about) || first != NULL;
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (!is_counted) {
+        return;
+    }
+    const cairn_relisting relisting = {.notes = &inputs->notes,
+                                       .step = inputs->reader.step,
+                                       .directory = directory,
+                                       .first = first != NULL ? &first->row : NULL,
+                                       .present = &present,
+                                       .makers = &inputs->makers};
+
+    list_present(inputs, directory, name, &present);
+    if (first != NULL && inputs->may_give && cairn_relisting_edit(&relisting, edit)) {
+        note = first->row;
+    } else {
+        cairn_listing_keep(&inputs->notes, &note, &present);
+    }
+    cairn_strings_free(&present);
+    (void)pthread_mutex_lock(&inputs->lock);
+    add_counted(inputs, note, repeated);
+    rouse(inputs);
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+static bool has_text(const cairn_strings *texts, const char *text)
+{
+    for (size_t i = 0; i < texts->count; i++) {
+        if (strcmp(texts->items[i], text) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A file that is gone is listed while its copy is yet to be read, even if the job has made it. The
+ * caller holds `lock`. */
+static void add_given(const cairn_inputs *inputs, const char *directory, cairn_strings *added)
 {
     char path[CAIRN_PATH_BYTES];
     char buffer[CAIRN_PATH_BYTES];
     struct stat about;
 
-    (void)pthread_mutex_lock(&inputs->lock);
     for (size_t i = 0; i < inputs->pending.count; i++) {
         const cairn_pending_read *const read = &inputs->pending.items[i];
         const char *const name = read->row.name;
+        const char *const entry = cairn_path_base(name);
 
         if (read->is_given && read == cairn_pending_next(&inputs->pending, name) &&
-            strcmp(name, cairn_input_name_of(&inputs->notes, cairn_path_join(path, directory, cairn_path_base(name)),
-                                             buffer)) == 0 &&
-            lstat(path, &about) != 0) {
-            cairn_strings_add(names, "%s", cairn_path_base(name));
+            strcmp(name, cairn_input_name_of(&inputs->notes, cairn_path_join(path, directory, entry), buffer)) == 0 &&
+            lstat(path, &about) != 0 && !has_text(added, entry)) {
+            cairn_strings_add(added, "%s", entry);
         }
     }
+}
+
+bool cairn_inputs_note_listing(cairn_inputs *inputs, const char *directory, cairn_listing_edit *edit)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[CAIRN_PATH_BYTES];
+
+    if (cairn_path_format(path, NULL, "%s/", directory[1] != '\0' ? directory : "") == CAIRN_OK &&
+        is_users_directory(inputs, path)) {
+        count_listing(inputs, directory, cairn_listing_name(&inputs->notes, path, name), edit);
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (inputs->pending.has_given) {
+        add_given(inputs, directory, &edit->added);
+    }
+    const bool wants_more =
+        inputs->count_of_listings < COUNTED_MAX || inputs->pending.listings_left > 0 || inputs->pending.has_given;
     (void)pthread_mutex_unlock(&inputs->lock);
+    return wants_more;
 }
 
 /* ---------------------------------------------------------------- reads that the journal sees */
@@ -798,6 +950,9 @@ static void examine(cairn_inputs *inputs, opened_file file)
     cairn_input_note note = {.kind = CAIRN_NOTED_READ};
 
     if (!locate(inputs, source_of(file.path, source), paths, &note)) {
+        if (file.why == REPORT_UNCOUNTED && inputs->pending.count > 0 && access(file.path, F_OK) != 0) {
+            (void)miss(inputs, file.path);
+        }
         return;
     }
     (void)pthread_mutex_lock(&inputs->lock);
@@ -934,7 +1089,15 @@ cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error)
     return inputs->has_misread ? cairn_fail(error, inputs->misread.status, "%s", inputs->misread.text) : CAIRN_OK;
 }
 
-cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, cairn_error *error)
+/* A temporary input may yet be staged again, and under another name. The caller holds `lock`. */
+static bool may_be_staged(const cairn_inputs *inputs, const cairn_pending_read *read, bool has_ended)
+{
+    return read->row.kind == CAIRN_NOTED_TEMPORARY &&
+           (!has_ended || jn_table_get(&inputs->staged, 1, read->row.facts.size) != 0 ||
+            value_of(&inputs->staged, cairn_path_base(read->row.name)) != 0);
+}
+
+cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, bool has_ended, cairn_error *error)
 {
     char buffer[CAIRN_PATH_BYTES];
 
@@ -943,10 +1106,11 @@ cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, cairn_error *erro
 
         (void)pthread_mutex_lock(&inputs->lock);
         const bool is_awaited = !read->is_given && !is_borrowed(inputs, read) && !read->is_made &&
-                                cairn_pending_last(&inputs->pending, read->row.name) == NULL;
+                                cairn_pending_last(&inputs->pending, read->row.name) == NULL &&
+                                !may_be_staged(inputs, read, has_ended);
         (void)pthread_mutex_unlock(&inputs->lock);
 
-        if (is_awaited && (read->row.origin.way & CAIRN_WAY_COUNTED) != 0 &&
+        if (is_awaited && read->row.kind != CAIRN_NOTED_LISTING && (read->row.origin.way & CAIRN_WAY_COUNTED) != 0 &&
             access(cairn_input_path_of(&inputs->notes, read->row.name, buffer), F_OK) != 0) {
             (void)confirm(inputs, read);
         }
@@ -964,7 +1128,7 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    if (cairn_inputs_review_pending(inputs, error) != CAIRN_OK) {
+    if (cairn_inputs_review_pending(inputs, false, error) != CAIRN_OK) {
         return inputs->misread.status;
     }
     return cairn_input_notes_sync(&inputs->notes, error);
@@ -981,7 +1145,8 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
     clear(&inputs->seen);
     clear(&inputs->counts);
     clear(&inputs->fresh);
-    inputs->count_of_all = 0;
+    inputs->count_of_all = inputs->count_of_listings = 0;
+    clear(&inputs->listed);
     inputs->reader.attempt = attempt;
     (void)pthread_mutex_unlock(&inputs->lock);
 }
@@ -1007,6 +1172,9 @@ cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_
     inputs->has_misread = false;
     cairn_pending_free(&inputs->pending);
     clear(&inputs->counted);
+    clear(&inputs->staged);
+    clear(&inputs->relists);
+    clear(&inputs->makers);
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_unlock(&inputs->examining);

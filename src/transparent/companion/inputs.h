@@ -47,11 +47,11 @@ void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode);
 cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, cairn_error *error);
 /* Whether that has failed. */
 bool cairn_inputs_have_conflict(const cairn_inputs *inputs);
-/* These three are the journal's before_read, find_kept and list_kept. */
+/* These three are the journal's before_read, find_kept and before_listing. */
 cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes);
 cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path, const char *real, bool opens,
                                          char copy[static CAIRN_PATH_BYTES]);
-void cairn_inputs_list_kept(cairn_inputs *inputs, const char *directory, cairn_strings *names);
+bool cairn_inputs_note_listing(cairn_inputs *inputs, const char *directory, cairn_listing_edit *edit);
 /* Whether the real path is that of a small input that this rank has never written. Fortran
  * opens such a deck for writing too, and seldom closes it. The journal would then refuse a resume
  * even if the file was only saved again. */
@@ -60,8 +60,8 @@ bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path);
  * program. CAIRN_E_ROLLBACK: the file has a copy, which the program gets after a relaunch. */
 cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error);
 /* The same after a look at the files that the program has yet to read again. It may have missed one
- * that is gone, without trying to open it. */
-cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, cairn_error *error);
+ * that is gone, without trying to open it. A temporary one counts only once the program `has_ended`. */
+cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, bool has_ended, cairn_error *error);
 /* Makes the notes of all that the program has read and written so far durable, and then checks. */
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 

@@ -169,9 +169,9 @@ static cairn_kept_answer find_kept(void *context, const char *path, const char *
     return cairn_inputs_find_kept(((companion *)context)->inputs, path, real, opens, copy);
 }
 
-static void list_kept(void *context, const char *directory, cairn_strings *names)
+static bool before_listing(void *context, const char *directory, cairn_listing_edit *edit)
 {
-    cairn_inputs_list_kept(((companion *)context)->inputs, directory, names);
+    return cairn_inputs_note_listing(((companion *)context)->inputs, directory, edit);
 }
 
 static bool is_input(void *context, const char *path)
@@ -356,7 +356,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_stream_change = before_stream_change,
         .before_read = before_read,
         .find_kept = find_kept,
-        .list_kept = list_kept,
+        .before_listing = before_listing,
         .check_change = check_change,
         .before_change = before_change,
         .before_step_undo = c->is_script ? before_step_undo : NULL,
@@ -439,7 +439,7 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
 
 static cairn_status sync_last(companion *c, cairn_error *error)
 {
-    if (!c->is_ending && cairn_inputs_review_pending(c->inputs, error) != CAIRN_OK) {
+    if (!c->is_ending && cairn_inputs_review_pending(c->inputs, true, error) != CAIRN_OK) {
         return error->status;
     }
     if (!c->is_step) {

@@ -5,9 +5,9 @@
  *   - An open gets the copy.
  *   - A lookup, such as stat or access, describes the copy. After the last repeated open it does so
  *     for as long as the caller has the copy open.
- *   - A listing has the name, even if the file is gone.
  *
- * The filter stops lookups only if journal->gives_inputs was set when the program began. */
+ * The filter stops lookups only if journal->gives_inputs was set when the program began. It always
+ * stops listings. The owner sees the first call of each, and says which names it must omit or add. */
 #include "foundation/arch/lookups.h"
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
@@ -16,6 +16,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/input_files/listings.h"
 #include "transparent/image/container/holder.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/hidden.h"
@@ -229,85 +230,203 @@ static void give_to_lookup(jn_request *request, const jn_operation *lookup)
 
 /* ---------------------------------------------------------------- listings */
 
+typedef struct jn_edited_listing {
+    pid_t process;
+    int fd;
+    char *directory;
+    cairn_listing_edit edit;
+    size_t given; /* of the added names */
+} jn_edited_listing;
+
+static void free_listing(jn_edited_listing *listing)
+{
+    cairn_strings_free(&listing->edit.omitted);
+    cairn_strings_free(&listing->edit.added);
+    free(listing->directory);
+}
+
+static void end_listing(cairn_journal *journal, jn_edited_listing *listing)
+{
+    free_listing(listing);
+    *listing = journal->listings.items[--journal->listings.count];
+}
+
+void jn_forget_listings(cairn_journal *journal)
+{
+    while (journal->listings.count > 0) {
+        end_listing(journal, journal->listings.items);
+    }
+    free(journal->listings.items);
+    journal->listings.items = NULL;
+    journal->listings.capacity = 0;
+}
+
+static jn_edited_listing *find_listing(const cairn_journal *journal, pid_t thread, int fd)
+{
+    const pid_t process = journal->listings.count > 0 ? jn_process_of(thread) : 0;
+
+    for (size_t i = 0; i < journal->listings.count; i++) {
+        if (journal->listings.items[i].process == process && journal->listings.items[i].fd == fd) {
+            return &journal->listings.items[i];
+        }
+    }
+    return NULL;
+}
+
+/* Tells the owner of a new listing. Returns NULL if the kernel may make its calls. */
+static jn_edited_listing *begin_listing(jn_request *request, int fd)
+{
+    cairn_journal *const journal = request->journal;
+    const pid_t thread = request->call->thread;
+    jn_edited_listing listing = {.fd = fd};
+    JN_SCOPED_LOCATION(location);
+
+    if (jn_resolve(&journal->disk, thread, fd, "", true, &location) != 0 || location.path == NULL) {
+        return NULL;
+    }
+    journal->listings.has_enough =
+        !journal->options.before_listing(journal->options.context, location.path, &listing.edit);
+    if (listing.edit.omitted.count == 0 && listing.edit.added.count == 0) {
+        return NULL;
+    }
+    listing.process = jn_process_of(thread);
+    listing.directory = strdup(location.path);
+    if (listing.directory == NULL ||
+        !CAIRN_RESERVE(journal->listings.items, journal->listings.capacity, journal->listings.count + 1)) {
+        free_listing(&listing);
+        refuse(request, "the directory", location.path);
+        return NULL;
+    }
+    journal->listings.items[journal->listings.count] = listing;
+    return &journal->listings.items[journal->listings.count++];
+}
+
+/* Both forms of an entry have this size. */
 static size_t entry_bytes(const char *name)
 {
     return (CAIRN_NAME_IN_DIRENT64 + strlen(name) + sizeof(uint64_t)) & ~(sizeof(uint64_t) - 1);
 }
 
-/* Makes the first call of a listing on a copy of the caller's descriptor, and appends the names. */
-static bool list_with(jn_request *request, int fd, const jn_operation *list, const cairn_strings *names)
+/* Removes the omitted and the hidden files from the entries in journal->data. Returns the bytes left. */
+static size_t omit_entries(cairn_journal *journal, const jn_edited_listing *listing, size_t bytes, size_t name_offset)
 {
-    char *const data = request->journal->data;
+    char path[CAIRN_PATH_BYTES];
+    unsigned short length = 0;
+    size_t left = 0;
+
+    for (size_t at = 0; at < bytes; at += length) {
+        const char *const name = journal->data + at + name_offset;
+
+        memcpy(&length, journal->data + at + offsetof(struct dirent64, d_reclen), sizeof length);
+        if (!cairn_listing_has(&listing->edit.omitted, name) &&
+            jn_find_hidden(journal, cairn_path_join(path, listing->directory, name)) == NULL) {
+            memmove(journal->data + left, journal->data + at, length);
+            left += length;
+        }
+    }
+    return left;
+}
+
+static size_t add_entry(char *data, const char *name, size_t name_offset, off_t position)
+{
+    const size_t bytes = entry_bytes(name);
+    const struct dirent64 head = {.d_ino = UINT32_MAX, .d_off = position, .d_reclen = (unsigned short)bytes};
+
+    memset(data, 0, bytes);
+    memcpy(data, &head, offsetof(struct dirent64, d_type));
+    memcpy(data + name_offset, name, strlen(name) + 1);
+    data[name_offset == CAIRN_NAME_IN_DIRENT64 ? offsetof(struct dirent64, d_type) : bytes - 1] = DT_REG;
+    return bytes;
+}
+
+/* Makes the call on a copy of the caller's descriptor, which shares its position. The added names get up
+ * to half of the buffer. Returns the bytes in journal->data, which are 0 only at the end, or -1. */
+static long list_edited(const jn_request *request, int fd, const jn_operation *list, jn_edited_listing *listing)
+{
+    cairn_journal *const journal = request->journal;
+    const cairn_strings *const added = &listing->edit.added;
     const size_t capacity = jn_min(list->bytes, JN_PAYLOAD_BYTES);
-    size_t added = 0;
+    const long number = list->name_offset == CAIRN_NAME_IN_DIRENT64 ? SYS_getdents64 : request->call->number;
+    size_t used = 0;
 
-    for (size_t i = 0; i < names->count; i++) {
-        added += entry_bytes(names->items[i]);
+    for (long got = 1; got > 0 && used == 0;) {
+        got = syscall(number, fd, journal->data, listing->given < added->count ? capacity / 2 : capacity);
+        if (got < 0) {
+            return -1;
+        }
+        used = omit_entries(journal, listing, (size_t)got, list->name_offset);
     }
-    const long got = added < capacity ? syscall(SYS_getdents64, fd, data, capacity - added) : -1;
+    const off_t position = lseek(fd, 0, SEEK_CUR);
 
-    if (got < 0 || list->name_offset != CAIRN_NAME_IN_DIRENT64) {
-        return false;
+    while (listing->given < added->count && used + entry_bytes(added->items[listing->given]) <= capacity) {
+        used += add_entry(journal->data + used, added->items[listing->given++], list->name_offset, position);
     }
-    size_t used = (size_t)got;
+    return (long)used;
+}
 
-    for (size_t i = 0; i < names->count; i++) {
-        struct dirent64 entry = {.d_ino = UINT32_MAX,
-                                 .d_off = lseek(fd, 0, SEEK_CUR),
-                                 .d_reclen = (unsigned short)entry_bytes(names->items[i]),
-                                 .d_type = DT_REG};
+static void answer_listing(jn_request *request, const jn_operation *list, jn_edited_listing *listing, uint64_t position)
+{
+    const bool is_known =
+        list->name_offset == CAIRN_NAME_IN_DIRENT64 || request->call->architecture == CAIRN_ARCH_AUDIT;
+    const size_t given = listing->given;
+    cairn_pid_handle process;
+    int fd = -1;
 
-        memcpy(entry.d_name, names->items[i], strnlen(names->items[i], sizeof entry.d_name - 1));
-        memcpy(data + used, &entry, entry.d_reclen);
-        used += entry.d_reclen;
+    if (is_known && cairn_pid_open(&process, listing->process)) {
+        fd = cairn_pid_get_fd(&process, list->fd);
+        cairn_pid_close(&process);
     }
-    if (!poke(request, list->address, data, used)) {
-        return false;
+    const long bytes = fd >= 0 ? list_edited(request, fd, list, listing) : -1;
+
+    if (bytes < 0 || !poke(request, list->address, request->journal->data, (size_t)bytes)) {
+        (void)lseek(fd, (off_t)position, SEEK_SET);
+        listing->given = given;
+        refuse(request, "the directory", listing->directory);
+    } else {
+        complete(request, bytes);
     }
-    complete(request, (int64_t)used);
-    return true;
+    if (bytes == 0) {
+        end_listing(request->journal, listing);
+    }
+    cairn_close(&fd);
 }
 
 static void give_to_listing(jn_request *request, const jn_operation *list)
 {
     cairn_journal *const journal = request->journal;
     const pid_t thread = request->call->thread;
-    cairn_strings names = {0};
-    cairn_pid_handle process;
-    JN_SCOPED_LOCATION(location);
+    const bool is_wanted = journal->options.before_listing != NULL && !journal->listings.has_enough;
+    jn_edited_listing *listing = find_listing(journal, thread, list->fd);
+    uint64_t position = 0;
+    uint64_t flags = 0;
 
-    if (jn_resolve(&journal->disk, thread, list->fd, "", true, &location) != 0 || location.path == NULL) {
+    if ((listing == NULL && !is_wanted) ||
+        jn_read_position(&journal->caller, thread, list->fd, &position, &flags) != 0) {
         return;
     }
-    journal->options.list_kept(journal->options.context, location.path, &names);
-    if (names.count > 0 && cairn_pid_open(&process, jn_process_of(thread))) {
-        int fd = cairn_pid_get_fd(&process, list->fd);
-        const off_t position = fd >= 0 ? lseek(fd, 0, SEEK_CUR) : -1;
-        const bool may_list = position == 0 && jn_find_hidden_below(journal, location.path) == NULL;
-
-        if (position <= 0 && !(may_list && list_with(request, fd, list, &names))) {
-            (void)lseek(fd, 0, SEEK_SET);
-            refuse(request, "an input file in", location.path);
-        }
-        cairn_close(&fd);
-        cairn_pid_close(&process);
+    if (position == 0 && listing != NULL) { /* the caller has not read that one to its end */
+        end_listing(journal, listing);
     }
-    cairn_strings_free(&names);
+    if (position == 0) {
+        listing = is_wanted ? begin_listing(request, list->fd) : NULL;
+    }
+    if (listing != NULL) {
+        answer_listing(request, list, listing, position);
+    }
 }
 
 bool jn_give_input(jn_request *request, const jn_operation *operation)
 {
     const bool is_open = operation->kind == JN_OP_READ || operation->kind == JN_OP_OPEN;
 
-    if (!request->journal->gives_inputs) {
+    if (operation->kind == JN_OP_LIST) {
+        give_to_listing(request, operation);
+    } else if (!request->journal->gives_inputs) {
         return false;
-    }
-    if (is_open && (operation->flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
+    } else if (is_open && (operation->flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
         give_to_open(request, operation);
     } else if (operation->kind == JN_OP_LOOK_UP) {
         give_to_lookup(request, operation);
-    } else if (operation->kind == JN_OP_LIST) {
-        give_to_listing(request, operation);
     }
     return request->is_answered;
 }

@@ -156,6 +156,7 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
         jn_reset_turns(journal);
     }
     jn_watch_space(journal, writer);
+    journal->listings.has_enough = false;
     retire_segment(journal);
     /* The segment may refer to the cut's copies of temporary files for old bytes
      * (store/loans.h). */
@@ -189,6 +190,9 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
             journal->options.before_read != NULL || journal->sharing != NULL || journal->ahead.count > 0;
 
         journal->channel.reads = stops_reads ? JN_READS_OPENS : JN_READS_PASS;
+        if (journal->options.before_listing != NULL) {
+            journal->channel.reads = JN_READS_LISTINGS;
+        }
         jn_load_doubts(journal);
         if (jn_has_hidden(journal) || journal->gives_inputs || journal->doubts.count > 0) {
             journal->channel.reads = JN_READS_LOOKUPS;
@@ -249,6 +253,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
     jn_scratch_track_written(journal);
     retire_segment(journal);
     jn_forget_turns(journal);
+    jn_forget_listings(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_sharing_end_waits(journal->sharing);

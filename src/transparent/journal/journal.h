@@ -92,6 +92,12 @@ typedef enum cairn_kept_answer {
     CAIRN_KEPT_ABSENT /* an open is not to find the file */
 } cairn_kept_answer;
 
+/* How the listing that repeated work gets differs from the directory. */
+typedef struct cairn_listing_edit {
+    cairn_strings omitted; /* in the order of strcmp */
+    cairn_strings added;
+} cairn_listing_edit;
+
 /* How the owner sets the journal up, and the callbacks by which it learns what the program does to
  * files. The journal copies the four paths at the top. A real path has no symbolic links. */
 typedef struct cairn_journal_options {
@@ -129,12 +135,14 @@ typedef struct cairn_journal_options {
     const char *watched[2];
     /* Precedes an open for reading, or an execve, once. The path is absolute. It may be NULL. */
     cairn_read_answer (*before_read)(void *context, const char *path, bool executes);
-    /* After cairn_journal_give_inputs: the first precedes an open or a lookup of an absolute path,
-     * which leads to `real`. An open that gets a copy has no before_read. The second adds the names
-     * that a directory has lost, and that have copies. None of these three may call the journal. */
+    /* After cairn_journal_give_inputs: precedes an open or a lookup of an absolute path, which leads
+     * to `real`. An open that gets a copy has no before_read. */
     cairn_kept_answer (*find_kept)(void *context, const char *path, const char *real, bool opens,
                                    char copy[static CAIRN_PATH_BYTES]);
-    void (*list_kept)(void *context, const char *directory, cairn_strings *names);
+    /* Precedes a listing of the directory with this real path, and may fill `edit`. Returns false if
+     * it need not see any more until the next cut. It may be NULL. None of these three may call the
+     * journal. */
+    bool (*before_listing)(void *context, const char *directory, cairn_listing_edit *edit);
     /* Decides on any change of this real path but an append. A failure ends the program before the
      * change. It may be NULL, and must not call the journal. */
     cairn_status (*check_change)(void *context, const char *path, cairn_error *error);

@@ -192,6 +192,12 @@ struct cairn_journal {
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
 
+    struct {
+        struct jn_edited_listing *items; /* those that are edited, and have not reached their end */
+        size_t count, capacity;
+        bool has_enough; /* the owner needs no more in this segment */
+    } listings;
+
     jn_ahead ahead;      /* what the last rollback has left in place, for this rank */
     bool is_forced;      /* that rollback had --force */
     bool gives_inputs;   /* repeated work gets the earlier bytes of some files */
@@ -448,6 +454,7 @@ void jn_guard_unmapped(cairn_journal *journal);
 bool jn_give_input(jn_request *request, const jn_operation *operation);
 /* The call is about to be made. Tells the owner of request->read, and returns whether it may be. */
 bool jn_announce_read(jn_request *request);
+void jn_forget_listings(cairn_journal *journal);
 
 /* calls.c */
 void jn_decode(jn_request *request);

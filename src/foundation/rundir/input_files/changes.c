@@ -2,10 +2,12 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
+#include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/disks.h"
+#include "foundation/rundir/input_files/listings.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
@@ -135,6 +137,7 @@ typedef struct comparison {
     const char *workdir;
     cairn_row_choice choice; /* all zeros: all inputs and outputs */
     char journal[CAIRN_PATH_BYTES];
+    cairn_input_notes run; /* only finds the copies */
     cairn_workdir earlier;
     double deadline; /* of the second look; 0 during the first */
     char path[CAIRN_PATH_BYTES];
@@ -257,6 +260,29 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     }
 }
 
+/* Only a new input counts, since users and other jobs save much else in a directory. The other tasks of
+ * an array may write files of any kind. */
+static void judge_listing(comparison *c, cairn_input_list *notes, const cairn_input_note *row,
+                          cairn_input_change *change)
+{
+    const char *const path = row->name[0] == '/' ? row->name : cairn_path_join(c->path, c->workdir, row->name);
+    char *const entry = cairn_listing_find_new_input(&c->run, notes, row, path);
+    cairn_pack what = {0};
+
+    if (entry == NULL) {
+        return;
+    }
+    cairn_pack_printf(&what, "has the new input file %s", entry);
+    free(entry);
+    const char *const text = cairn_input_list_own(notes, cairn_pack_string(&what));
+
+    *change = (cairn_input_change){.name = row->name,
+                                   .noun = "the directory",
+                                   .what = text != NULL ? text : "has a new input file",
+                                   .use = CAIRN_USE_LISTING,
+                                   .consequence = ALONE};
+}
+
 /* Returns false without memory. */
 static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_changes *changes)
 {
@@ -267,12 +293,21 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
     }
     cairn_input_change change = {.name = rows.begin->name};
     cairn_input_note closed = {.name = change.name, .target = change.name};
+    const cairn_input_note *listing = NULL; /* the oldest one */
 
     c->file.path = NULL;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-        if (c->choice.includes == NULL || c->choice.includes(c->choice.context, notes, row)) {
-            judge(c, notes, use_of(c->journal, notes, row, c->choice.includes != NULL), row, &change);
+        if (c->choice.includes != NULL && !c->choice.includes(c->choice.context, notes, row)) {
+            continue;
         }
+        if (row->kind != CAIRN_NOTED_LISTING) {
+            judge(c, notes, use_of(c->journal, notes, row, c->choice.includes != NULL), row, &change);
+        } else if (listing == NULL || row->origin.time_ns < listing->origin.time_ns) {
+            listing = row;
+        }
+    }
+    if (listing != NULL) {
+        judge_listing(c, &changes->notes, listing, &change);
     }
     if (c->choice.includes == NULL && cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
         const bool is_cache = change.name[0] == '/' && cairn_place_is_cache(c->workdir, change.name);
@@ -300,6 +335,9 @@ static cairn_status compare_twice(comparison *c, const char *dir, const char *ru
     cairn_status status = cairn_input_list_read(dir, run, &changes->notes, error);
     bool has_memory = true;
 
+    if (changes->notes.is_dropped && c->choice.includes == NULL) { /* the job's own files would count */
+        return status;
+    }
     for (cairn_manifest_rows rows = {0}; has_memory && cairn_manifest_next(&changes->notes, &rows);) {
         has_memory = compare_name(c, rows, changes);
     }
@@ -335,6 +373,8 @@ cairn_status cairn_inputs_compare_some(const char *dir, const char *workdir, cai
         return status;
     }
     (void)cairn_rundir_of_run(c.journal, dir, record->run, RUNDIR_JOURNAL, NULL);
+    (void)cairn_path_format(c.run.dir, NULL, "%s", dir);
+    memcpy(c.run.run, record->run, sizeof c.run.run);
     (void)cairn_workdir_read(dir, &c.earlier, NULL);
     status = compare_twice(&c, dir, record->run, changes, error);
     cairn_workdir_free(&c.earlier);

@@ -12,6 +12,7 @@ typedef enum cairn_file_use {
     CAIRN_USE_TEMPORARY, /* an input in a place that is cleaned */
     CAIRN_USE_OVERTAKEN, /* an input that has changed between its open and its row */
     CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
+    CAIRN_USE_LISTING,   /* a directory that the job has listed */
     CAIRN_USE_OUTPUT,
     CAIRN_USE_SYMLINK,   /* an output that only has to exist */
     CAIRN_USE_DIRECTORY, /* the same, but it was empty, so that other jobs may remove it */
@@ -22,8 +23,8 @@ typedef enum cairn_file_use {
 } cairn_file_use;
 
 /* Where a repeated command asks, `cairn resume` and a requeued job warn, unless they would repeat a
- * read of the file (repeats.h). ALONE: a task of an array goes on, since the other tasks may append
- * to the file. */
+ * read of the file (repeats.h). ALONE: the command of a task of an array does not ask, since the other
+ * tasks may append to the file. */
 typedef enum cairn_consequence {
     CAIRN_RESUME_GOES_ON,
     CAIRN_RESUME_WARNS_ALONE,

@@ -2,7 +2,8 @@
  * not synced, and is verified before it is used: a damaged one only causes a refusal.
  *
  * The budget is counted in units, of which each copy takes at least one. The file `used` has a byte
- * for each unit that is taken, so that a rank learns the total from one size. */
+ * for each unit that is taken, so that a rank learns the total from one size. Listings have a budget of
+ * their own, in the file `listed`. */
 #include "foundation/rundir/input_files/kept.h"
 
 #include "foundation/base/text.h"
@@ -16,10 +17,12 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#define UNIT_BYTES       (UINT64_C(64) << 10)
-#define UNITS            1024
-#define FILE_BYTES       (UINT64_C(16) << 20)
-#define FIRST_LINE_BYTES 256 /* that the kernel reads of a script */
+#define UNIT_BYTES         (UINT64_C(64) << 10)
+#define UNITS              1024
+#define FILE_BYTES         (UINT64_C(16) << 20)
+#define LISTING_UNIT_BYTES (UINT64_C(4) << 10)
+#define LISTING_UNITS      (FILE_BYTES / LISTING_UNIT_BYTES)
+#define FIRST_LINE_BYTES   256 /* that the kernel reads of a script */
 
 static const char *directory_of(const cairn_input_notes *notes, char path[static CAIRN_PATH_BYTES])
 {
@@ -57,9 +60,14 @@ static void set_attributes(int fd, const cairn_input_note *row)
 
 /* ---------------------------------------------------------------- copying */
 
+static uint64_t unit_of(const cairn_input_note *row)
+{
+    return row->kind == CAIRN_NOTED_LISTING ? LISTING_UNIT_BYTES : UNIT_BYTES;
+}
+
 static uint64_t units_of(const cairn_input_note *row)
 {
-    return row->facts.size > 0 ? (row->facts.size + UNIT_BYTES - 1) / UNIT_BYTES : 1;
+    return row->facts.size > 0 ? (row->facts.size + unit_of(row) - 1) / unit_of(row) : 1;
 }
 
 /* Half of the budget is left to the files that people edit: their small ones in the working directory. */
@@ -72,7 +80,7 @@ static bool fits_budget(const char *used, const cairn_input_note *row, bool is_o
 
 static void charge(const char *used, const cairn_input_note *row)
 {
-    static const char units[FILE_BYTES / UNIT_BYTES];
+    static const char units[LISTING_UNITS];
     int fd = open(used, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 
     (void)!write(fd, units, units_of(row));
@@ -87,7 +95,7 @@ static bool fits_disk(const char *directory, const cairn_input_note *row)
 
     (void)cairn_space_read(directory, &space);
     return space.files.free > UINT64_C(4) * UNITS &&
-           cairn_reserve_admits(&reserve, &space, UINT64_C(16) * units_of(row) * UNIT_BYTES);
+           cairn_reserve_admits(&reserve, &space, UINT64_C(16) * units_of(row) * unit_of(row));
 }
 
 static bool is_machine_code(const char *path)
@@ -113,6 +121,13 @@ static void write_copy(const char *copy, const char *used, const cairn_input_not
     cairn_close(&fd);
 }
 
+static bool is_complete(const char *copy, const cairn_input_note *row)
+{
+    const cairn_present_file present = cairn_file_look_at(copy);
+
+    return present.failure == 0 && present.now.size >= row->facts.size;
+}
+
 void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row, const char *path, bool is_own)
 {
     char copy[CAIRN_PATH_BYTES];
@@ -124,9 +139,7 @@ void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row,
     if (row->facts.size > FILE_BYTES || !cairn_facts_have_digest(&row->facts)) {
         return;
     }
-    const cairn_present_file present = cairn_file_look_at(cairn_kept_path(notes, row, copy));
-
-    if (present.failure == 0 && present.now.size >= row->facts.size) {
+    if (is_complete(cairn_kept_path(notes, row, copy), row)) {
         return;
     }
     (void)cairn_path_join(used, directory_of(notes, directory), "used");
@@ -139,6 +152,22 @@ void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row,
         write_copy(copy, used, row, data);
     }
     free(data);
+}
+
+void cairn_kept_add_listing(const cairn_input_notes *notes, const cairn_input_note *row, const char *data)
+{
+    char copy[CAIRN_PATH_BYTES];
+    char directory[CAIRN_PATH_BYTES];
+    char used[CAIRN_PATH_BYTES];
+
+    if (is_complete(cairn_kept_path(notes, row, copy), row)) {
+        return;
+    }
+    (void)cairn_path_join(used, directory_of(notes, directory), "listed");
+    if (cairn_file_look_at(used).now.size + units_of(row) <= LISTING_UNITS && fits_disk(directory, row)) {
+        (void)mkdir(directory, S_IRWXU);
+        write_copy(copy, used, row, data);
+    }
 }
 
 /* ---------------------------------------------------------------- using a copy */

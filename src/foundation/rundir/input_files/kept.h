@@ -11,6 +11,8 @@
 /* Copies the file at `path`, unless it has a copy already, is too large for the budget or the disk,
  * is machine code, or no longer has the row's contents. `is_own`: the job has written it. Thread-safe. */
 void cairn_kept_add(const cairn_input_notes *notes, const cairn_input_note *row, const char *path, bool is_own);
+/* The same for a listing, whose copy is `data`. */
+void cairn_kept_add_listing(const cairn_input_notes *notes, const cairn_input_note *row, const char *data);
 /* Where the copy would be. Returns `copy`. */
 const char *cairn_kept_path(const cairn_input_notes *notes, const cairn_input_note *row,
                             char copy[static CAIRN_PATH_BYTES]);

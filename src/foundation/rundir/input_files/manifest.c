@@ -139,8 +139,8 @@ bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_no
 
 bool cairn_manifest_is_dated_read(const cairn_input_note *row)
 {
-    const bool is_read =
-        row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY || row->kind == CAIRN_NOTED_OVERTAKEN;
+    const bool is_read = row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY ||
+                         row->kind == CAIRN_NOTED_OVERTAKEN || row->kind == CAIRN_NOTED_LISTING;
 
     return is_read && row->origin.writer != 0;
 }
@@ -210,10 +210,6 @@ bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn
     }
     if (strcmp(read->name, read->target) != 0 && cairn_manifest_is_written(list, read->name)) {
         return true; /* the target has a row of its own */
-    }
-    if (cairn_manifest_has(list, read->target, CAIRN_NOTED_APPENDED) ||
-        cairn_manifest_has(list, read->target, CAIRN_NOTED_LINKED)) {
-        return true;
     }
     return cairn_manifest_output(list, cairn_manifest_find(list, read->target), &closed) != CAIRN_OUTPUT_CLOSED ||
            closed.size == 0 || !cairn_facts_have_digest(&closed) ||

@@ -25,12 +25,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FORMAT        3
-#define FIRST_KINDS   "roiwplaue" /* of format 1 */
-#define KINDS         FIRST_KINDS "tmcdxsnhjkvg"
-#define SEAL          " #%08" PRIx32
-#define SEAL_BYTES    10
-#define LEVELS_IN_DIR 4 /* of a host's file */
+#define FORMAT         3
+#define FIRST_KINDS    "roiwplaue" /* of format 1 */
+#define KINDS          FIRST_KINDS "tmcdxsnhjkvgyf"
+#define KINDS_OF_READS "rotyvgxf" /* all that a rollback needs to compare its inputs */
+#define SEAL           " #%08" PRIx32
+#define RESCUED_SUFFIX ".reads"
+#define SEAL_BYTES     10
+#define LEVELS_IN_DIR  4 /* of a host's file */
 
 /* No purge takes a younger file. */
 #define PURGE_AGE_NS (UINT64_C(86400) * 1000000000)
@@ -113,8 +115,7 @@ const char *cairn_input_name_given(const cairn_input_notes *notes, const char *p
     return clean(path, buffer) ? cairn_input_name_of(notes, buffer, buffer) : NULL;
 }
 
-/* These paths mean something else in each process, or at each moment. */
-static bool is_of_kernel(const char *path)
+bool cairn_input_is_of_kernel(const char *path)
 {
     return cairn_path_is_within(path, "/proc") || cairn_path_is_within(path, "/sys") ||
            cairn_path_is_within(path, "/dev/fd") || cairn_starts_with(path, "/dev/std");
@@ -130,8 +131,8 @@ bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path)
 bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
                         cairn_input_note *note)
 {
-    if (!clean(path, buffers[0]) || is_of_kernel(buffers[0]) || realpath(path, buffers[1]) == NULL ||
-        is_of_kernel(buffers[1])) {
+    if (!clean(path, buffers[0]) || cairn_input_is_of_kernel(buffers[0]) || realpath(path, buffers[1]) == NULL ||
+        cairn_input_is_of_kernel(buffers[1])) {
         return false;
     }
     note->target = cairn_input_name_of(notes, buffers[1], buffers[1]);
@@ -260,7 +261,64 @@ static int open_file(const cairn_input_notes *notes)
     return open(notes->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 }
 
-/* Rows depend on each other, so the mark of one host's file voids those of all hosts. */
+static bool is_about_reads(const cairn_input_note *row)
+{
+    return strchr(KINDS_OF_READS, (int)row->kind) != NULL;
+}
+
+/* The host's file at `path` has its rescued rows there. Returns `rescued`. */
+static const char *rescue_path(const char *path, char rescued[static CAIRN_PATH_BYTES])
+{
+    (void)cairn_path_format(rescued, NULL, "%s" RESCUED_SUFFIX, path);
+    return rescued;
+}
+
+/* Appends the rows about reads to the file `fd`, unless that would have to give way too. */
+static bool copy_reads(const char *from, const char *to, int fd)
+{
+    cairn_input_notes copy = {.fd = -1};
+    cairn_input_list list = {0};
+    bool is_copied = cairn_input_list_add_file(&list, from, NULL) == CAIRN_OK;
+
+    for (size_t i = 0; i < list.count; i++) {
+        if (is_about_reads(&list.items[i])) {
+            cairn_input_notes_add(&copy, &list.items[i]);
+        }
+    }
+    is_copied = is_copied && cairn_pack_ok(&copy.lines) && cairn_write_all(fd, copy.lines.data, copy.lines.bytes) &&
+                !cairn_log_must_shrink(to, fd, copy.lines.bytes) && cairn_sync_descriptor(fd) == 0;
+    cairn_input_list_free(&list);
+    free(copy.lines.data);
+    return is_copied;
+}
+
+/* A mark without this file means that reads are lost. */
+static void make_rescued(const char *path)
+{
+    char rescued[CAIRN_PATH_BYTES];
+
+    cairn_close(&(int){open(rescue_path(path, rescued), O_WRONLY | O_CREAT | O_CLOEXEC, 0600)});
+}
+
+/* The other ranks of the host may append meanwhile, and rows that are copied twice do no harm. */
+static void rescue_reads(const cairn_input_notes *notes)
+{
+    char rescued[CAIRN_PATH_BYTES];
+    int fd = open(rescue_path(notes->path, rescued), O_WRONLY | O_APPEND | O_CLOEXEC);
+    bool is_rescued = fd >= 0;
+
+    for (uint64_t size = 0; is_rescued && size != cairn_file_look_at(notes->path).now.size;) {
+        size = cairn_file_look_at(notes->path).now.size;
+        is_rescued = copy_reads(notes->path, rescued, fd);
+    }
+    if (!is_rescued) {
+        (void)unlink(rescued);
+    }
+    cairn_close(&fd);
+}
+
+/* Rows depend on each other, so the mark of one host's file voids those of all hosts, except for the
+ * rows about reads. */
 static bool give_way(const cairn_input_notes *notes)
 {
     if (!cairn_log_must_shrink(notes->path, notes->fd, notes->lines.bytes) ||
@@ -268,12 +326,14 @@ static bool give_way(const cairn_input_notes *notes)
         return false;
     }
     if (cairn_dropped_get(notes->path) < 0) {
+        make_rescued(notes->path);
         if (!cairn_dropped_set(notes->path, 0)) {
             return false;
         }
         cairn_notify(CAIRN_WARNING, "the disk of the snapshots is nearly full, so the list of the program's files was "
                                     "dropped; a resume cannot tell whether they have changed");
     }
+    rescue_reads(notes);
     return ftruncate(notes->fd, 0) == 0;
 }
 
@@ -473,11 +533,13 @@ cairn_status cairn_input_list_add_file(cairn_input_list *list, const char *path,
     }
     cairn_status status = cairn_file_read(path, SIZE_MAX / 2, &lines.data, &lines.bytes, error);
 
+    list->damaged += status != CAIRN_OK && status != CAIRN_E_NOT_FOUND;
     list->texts[list->text_count++] = lines.data;
     while (lines.data != NULL && cairn_lines_next(&lines)) {
         lines.data[lines.end - (lines.is_torn ? 0 : 1)] = '\0';
         const cairn_status taken = take_line(list, lines.data + lines.begin, path, error);
 
+        list->damaged += taken != CAIRN_OK;
         status = taken != CAIRN_OK ? taken : status;
     }
     return status;
@@ -555,7 +617,28 @@ static bool is_mark(const char *name)
 static bool is_of_notes(const char *name)
 {
     return is_mark(name) || cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL) ||
-           cairn_rundir_match(name, RUNDIR_LEFT_INPUT_NOTES, NULL);
+           strstr(name, RESCUED_SUFFIX) != NULL || cairn_rundir_match(name, RUNDIR_LEFT_INPUT_NOTES, NULL);
+}
+
+static void take_mark(cairn_input_list *list, char mark[static CAIRN_PATH_BYTES])
+{
+    char rescued[CAIRN_PATH_BYTES];
+
+    *strrchr(mark, '.') = '\0';
+    list->is_dropped = true;
+    list->lacks_reads = list->lacks_reads || access(rescue_path(mark, rescued), F_OK) != 0;
+}
+
+static void keep_only_reads(cairn_input_list *list)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < list->count; i++) {
+        if (is_about_reads(&list->items[i])) {
+            list->items[kept++] = list->items[i];
+        }
+    }
+    list->count = kept;
 }
 
 cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error)
@@ -569,25 +652,52 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
     cairn_status status = cairn_dir_list(directory, is_of_notes, &hosts, error);
 
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+    list->damaged = status != CAIRN_OK;
     for (size_t i = 0; i < hosts.count; i++) {
+        (void)cairn_path_join(path, directory, hosts.names[i]);
         if (is_mark(hosts.names[i])) {
-            list->count = 0;
-            status =
-                cairn_fail(error, CAIRN_E_CORRUPT, "the list of the run's files was dropped on a nearly full disk");
-            break;
+            take_mark(list, path);
+            continue;
         }
-        const cairn_status read =
-            cairn_input_list_add_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
+        const cairn_status read = cairn_input_list_add_file(list, path, error);
 
         status = read != CAIRN_OK && read != CAIRN_E_NOT_FOUND ? read : status; /* a compaction may have taken it */
     }
     cairn_names_free(&hosts);
     add_released_outputs(list, directory);
+    if (list->is_dropped) {
+        keep_only_reads(list);
+        status = cairn_fail(error, CAIRN_E_CORRUPT, "the list of the run's files was dropped on a nearly full disk");
+    }
     if (list->count > 0) {
         qsort(list->items, list->count, sizeof *list->items, cairn_input_note_order);
     }
     complete_digests(list);
     return status;
+}
+
+void cairn_input_notes_forgive(cairn_input_notes *notes, const cairn_input_list *list)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_input_notes_add(
+        notes, &(cairn_input_note){.kind = CAIRN_NOTED_FORGIVEN, .name = CAIRN_NO_NAME, .facts.size = list->damaged});
+    CAIRN_DIR_EACH(entry, notes->directory) {
+        if (cairn_rundir_match(entry.name, RUNDIR_HOST_INPUT_NOTES, NULL) &&
+            cairn_dropped_get(cairn_path_join(path, notes->directory, entry.name)) >= 0) {
+            make_rescued(path);
+        }
+    }
+}
+
+const char *cairn_input_list_own(cairn_input_list *list, char *text)
+{
+    if (!CAIRN_RESERVE(list->texts, list->text_capacity, list->text_count + 1)) {
+        free(text);
+        return NULL;
+    }
+    list->texts[list->text_count++] = text;
+    return text;
 }
 
 void cairn_input_list_free(cairn_input_list *list)

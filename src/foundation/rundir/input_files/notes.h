@@ -34,6 +34,8 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_CONTESTED = 'n',  /* the stopped run has left it so, and another run may write it */
     CAIRN_NOTED_TAKEN_BACK = 'v', /* a rollback has taken back the writer's reads from this attempt on */
     CAIRN_NOTED_PACKAGES = 'g',   /* it has read installed packages again, whose files have rows already */
+    CAIRN_NOTED_LISTING = 'y',    /* it has listed this directory (listings.h) */
+    CAIRN_NOTED_FORGIVEN = 'f',   /* the user has gone on with as many damaged lines as its size says */
     CAIRN_NOTED_BEYOND = 'z'      /* is in no row, and sorts after all */
 } cairn_input_kind;
 
@@ -86,6 +88,8 @@ cairn_status cairn_input_notes_open(cairn_input_notes *notes, const char *dir, c
                                     cairn_error *error);
 void cairn_input_notes_close(cairn_input_notes *notes);
 
+/* Whether a path means something else in each process, or at each moment. */
+bool cairn_input_is_of_kernel(const char *path);
 /* The name of an absolute path. It points into the path or into `buffer`, which may be the same. */
 const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES]);
 /* The name of an absolute path as it is spelled, whether or not it leads to a file, or NULL. */
@@ -120,6 +124,9 @@ typedef struct cairn_input_list {
     size_t count, capacity;
     char **texts; /* into which the names point */
     size_t text_count, text_capacity;
+    size_t damaged;   /* the lines and files that could not be read */
+    bool is_dropped;  /* on a nearly full disk, so that it has only the rows about reads */
+    bool lacks_reads; /* not even those have fitted */
 } cairn_input_list;
 
 /* Reads the notes of all hosts. A run of an earlier release has none. CAIRN_E_CORRUPT and
@@ -127,6 +134,10 @@ typedef struct cairn_input_list {
 cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_input_list *list, cairn_error *error);
 /* Appends the notes of one file, unsorted. */
 cairn_status cairn_input_list_add_file(cairn_input_list *list, const char *path, cairn_error *error);
+/* The user goes on without the rows that the list has lost. The caller stores the notes. */
+void cairn_input_notes_forgive(cairn_input_notes *notes, const cairn_input_list *list);
+/* The list takes over an allocated text, which may be NULL. Returns it, or NULL without memory. */
+const char *cairn_input_list_own(cairn_input_list *list, char *text);
 void cairn_input_list_free(cairn_input_list *list);
 
 #endif

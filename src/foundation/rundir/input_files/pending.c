@@ -36,7 +36,8 @@ static uint32_t choose_reader(cairn_manifest_rows rows, uint32_t rank)
 static void add_name(cairn_pending *pending, cairn_manifest_rows rows, uint32_t rank)
 {
     const bool is_given = cairn_manifest_has(&pending->list, rows.begin->name, CAIRN_NOTED_UNSETTLED);
-    const uint32_t reader = choose_reader(rows, rank);
+    const bool is_listing = cairn_manifest_has(&pending->list, rows.begin->name, CAIRN_NOTED_LISTING);
+    const uint32_t reader = is_listing ? rank : choose_reader(rows, rank);
     const size_t first = pending->count;
 
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
@@ -45,6 +46,7 @@ static void add_name(cairn_pending *pending, cairn_manifest_rows rows, uint32_t 
         }
     }
     qsort(pending->items + first, pending->count - first, sizeof *pending->items, by_time);
+    pending->listings_left += is_listing ? pending->count - first : 0;
     pending->has_given = pending->has_given || is_given;
 }
 
@@ -121,10 +123,27 @@ cairn_pending_read *cairn_pending_last(const cairn_pending *pending, const char 
     return last;
 }
 
+bool cairn_pending_awaits_sequel(const cairn_pending *pending, const cairn_pending_read *read)
+{
+    const cairn_pending_read *sequel = NULL;
+
+    for (size_t i = 0; i < pending->count; i++) {
+        const cairn_input_note *const row = &pending->items[i].row;
+        const bool follows = row->kind != CAIRN_NOTED_LISTING && row->origin.time_ns > read->row.origin.time_ns &&
+                             cairn_repeats_rank_of(row) == cairn_repeats_rank_of(&read->row);
+
+        if (follows && (sequel == NULL || row->origin.time_ns < sequel->row.origin.time_ns)) {
+            sequel = &pending->items[i];
+        }
+    }
+    return sequel != NULL && !sequel->is_made;
+}
+
 void cairn_pending_make(cairn_pending *pending, cairn_pending_read *read)
 {
     const char *const target = read->row.target;
 
+    pending->listings_left -= read->row.kind == CAIRN_NOTED_LISTING && !read->is_made;
     read->is_made = true;
     for (size_t i = find_first(pending, target); has_name(pending, i, target); i++) {
         pending->items[i].is_made |= pending->items[i].row.origin.time_ns == read->row.origin.time_ns;

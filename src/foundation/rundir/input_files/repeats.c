@@ -186,13 +186,19 @@ static bool is_this_read(const void *context, const cairn_input_list *list, cons
     return cairn_input_note_order(context, row) == 0;
 }
 
-/* The other tasks of an array may append to a file. */
+/* The other tasks of an array may write files of any kind into a directory. */
 static bool forbids(const cairn_input_change *change)
 {
-    if (change->consequence == CAIRN_RESUME_ASKS_ALONE) {
+    if (change->use == CAIRN_USE_LISTING) {
         return cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
     }
-    return change->consequence == CAIRN_RESUME_ASKS;
+    return change->consequence >= CAIRN_RESUME_ASKS_ALONE;
+}
+
+/* Whether it is a temporary input that is gone, as when it has ended with its batch job. */
+static bool is_cleaned(const cairn_input_change *change)
+{
+    return change->consequence == CAIRN_RESUME_WARNS && !change->may_be_own;
 }
 
 bool cairn_repeats_can_give(const cairn_input_notes *notes, const cairn_input_note *read)
@@ -243,22 +249,31 @@ static const char *describe_more(char text[static MORE_BYTES], size_t count)
     return count > 1 ? text : "";
 }
 
-/* Fills r->given, or fails. A temporary input that is gone forbids nothing, since it may have ended
- * with its batch job. */
+/* A rank repeats its listings without being told. */
+static void give(rollback *r, const cairn_input_change *change)
+{
+    if (change->use != CAIRN_USE_LISTING) {
+        add_row(r, &r->given, &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = change->name});
+    }
+}
+
+/* Fills r->given, or fails. A temporary input that is gone forbids nothing yet, since it may be staged
+ * again. */
 static cairn_status judge(rollback *r, const cairn_input_changes *changes, cairn_error *error)
 {
     const cairn_input_change *given = NULL;
     const cairn_input_change *refused = NULL;
     char more[MORE_BYTES];
+    size_t gifts = 0;
     size_t refusals = 0;
 
     for (size_t i = changes->count; i-- > 0;) {
         const cairn_input_change *const change = &changes->items[i];
-        const bool is_cleaned = change->consequence == CAIRN_RESUME_WARNS && !change->may_be_own;
 
-        if ((forbids(change) || is_cleaned) && r->repeat.may_give && can_give_all(r, change->name)) {
+        if ((forbids(change) || is_cleaned(change)) && r->repeat.may_give && can_give_all(r, change->name)) {
             given = change;
-            add_row(r, &r->given, &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = change->name});
+            gifts++;
+            give(r, change);
         } else if (forbids(change)) {
             refused = change;
             refusals++;
@@ -272,7 +287,7 @@ static cairn_status judge(rollback *r, const cairn_input_changes *changes, cairn
     if (given != NULL) {
         cairn_notify(CAIRN_NOTE,
                      "%s %s %s%s; the repeated work reads its earlier contents, unless a resume has --force",
-                     given->noun, given->name, given->what, describe_more(more, r->given.count));
+                     given->noun, given->name, given->what, describe_more(more, gifts));
     }
     return CAIRN_OK;
 }
@@ -284,7 +299,7 @@ cairn_status cairn_repeats_confirm(const cairn_input_notes *notes, const cairn_i
     cairn_status status = CAIRN_OK;
 
     (void)cairn_inputs_compare_some(notes->dir, notes->workdir, (cairn_row_choice){is_this_read, read}, &changes, NULL);
-    if (changes.count > 0 && forbids(changes.items)) {
+    if (changes.count > 0 && (forbids(changes.items) || is_cleaned(changes.items))) {
         status = cairn_fail(error, CAIRN_E_MISMATCH, "%s %.200s %s", changes.items->noun, changes.items->name,
                             changes.items->what);
     }
@@ -358,13 +373,45 @@ static cairn_status write_pending(rollback *r, cairn_error *error)
     return cairn_input_notes_flush(notes, error);
 }
 
-/* The supervisor has reported any damage of the manifest. What is left of it is compared. On a full
- * disk the rollback must still be able to make space, so only copies to be given need the writes. */
+/* Whether a row may be missing of a read that this rollback takes back. */
+static bool may_lack_rows(const cairn_input_list *list)
+{
+    uint64_t forgiven = 0;
+
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, CAIRN_NO_NAME); rows.begin != rows.end; rows.begin++) {
+        if (rows.begin->kind == CAIRN_NOTED_FORGIVEN && rows.begin->facts.size > forgiven) {
+            forgiven = rows.begin->facts.size;
+        }
+    }
+    return list->lacks_reads || list->damaged > forgiven;
+}
+
+/* A dropped manifest does not tell which files are the job's own, so no copy may stand in for one. */
+static cairn_status read_manifest(rollback *r, cairn_error *error)
+{
+    cairn_error cause = {0};
+
+    (void)cairn_input_list_read(r->notes.dir, r->notes.run, &r->all, &cause);
+    r->repeat.may_give = r->repeat.may_give && !r->all.is_dropped;
+    if (!may_lack_rows(&r->all)) {
+        return CAIRN_OK;
+    }
+    if (!r->repeat.is_forced) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%.250s, so it is unknown whether the work that would be repeated has the same input. If "
+                          "you have changed none, resume with --force",
+                          cause.text);
+    }
+    cairn_input_notes_forgive(&r->notes, &r->all);
+    return CAIRN_OK;
+}
+
+/* On a full disk the rollback must still be able to make space, so only copies to be given need the
+ * writes. */
 static cairn_status prepare(rollback *r, cairn_error *error)
 {
     cairn_input_changes changes = {0};
 
-    (void)cairn_input_list_read(r->notes.dir, r->notes.run, &r->all, NULL);
     find_pending(r);
     if (!r->repeat.is_forced && (r->pending.count > 0 || r->repeats_packages)) {
         (void)cairn_inputs_compare_some(r->notes.dir, r->notes.workdir, (cairn_row_choice){is_repeated, r}, &changes,
@@ -392,6 +439,9 @@ cairn_status cairn_repeats_prepare(const char *dir, cairn_repeat repeat, cairn_e
     rollback r = {.repeat = repeat};
     cairn_status status = cairn_input_notes_open(&r.notes, dir, NULL, true, error);
 
+    if (status == CAIRN_OK) {
+        status = read_manifest(&r, error);
+    }
     if (status == CAIRN_OK) {
         status = prepare(&r, error);
     }

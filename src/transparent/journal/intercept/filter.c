@@ -46,6 +46,7 @@
 #define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define LOOKUP(call)    ALWAYS(IF(stops_lookups, call)),
+#define LISTING(call)   ALWAYS(IF(reads >= JN_READS_LISTINGS, call)),
 #define ABOVE(n, y, no) BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, n, y, no)
 #define MASK(bits)      BPF_STMT(BPF_ALU | BPF_AND | BPF_K, bits)
 #define DEVICE(type)    IS((type) << 8, 0, 1), ALLOW,
@@ -102,7 +103,7 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
          * descriptor. */
         IS(IF(stops_lookups, SYS_newfstatat), 0, 4), LOAD(args[3]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         IS(IF(stops_lookups, SYS_statx), 0, 4), LOAD(args[2]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
-        CAIRN_LOOKUPS(LOOKUP)
+        CAIRN_LOOKUPS(LOOKUP) CAIRN_LISTINGS(LISTING)
         ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
         /* The last rules: each STOP leads here, and only the calls of a guest still pass. */

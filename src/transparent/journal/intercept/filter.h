@@ -72,8 +72,9 @@ static inline bool jn_is_request(const jn_call *call, int request)
 /* Which of the calls that change nothing are stopped. */
 typedef enum jn_reads {
     JN_READS_PASS,
-    JN_READS_OPENS,  /* those that open a file for reading, or execute it; listen, connect, kill */
-    JN_READS_LOOKUPS /* also those that show whether a name exists */
+    JN_READS_OPENS,    /* those that open a file for reading, or execute it; listen, connect, kill */
+    JN_READS_LISTINGS, /* also those that list a directory */
+    JN_READS_LOOKUPS   /* also those that show whether a name exists */
 } jn_reads;
 
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno

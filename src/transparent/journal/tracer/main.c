@@ -179,6 +179,7 @@ static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
 #define CASE(call) case call:
         JN_FILE_CALLS(CASE)
         CAIRN_LOOKUPS(CASE)
+        CAIRN_LISTINGS(CASE)
         JN_DESCRIPTOR_CALLS(CASE)
         return true;
     default:

@@ -161,12 +161,13 @@ must_kill "$(companion_of 0)"
 expect_end old
 expect_none_left "$what"
 
-begin_case "a file that the job has made before its snapshot"
-begin_bash 'echo old >made; gate 1; read -r line <made; gate 2; echo "result $line"'
+begin_case "files that the job has made, appended to or linked before its snapshot"
+begin_bash 'echo old | tee made linked >>log; ln linked twin; gate 1; lines=$(cat made log linked | xargs); gate 2
+    echo "result $lines"'
 pass_snapshot
-echo new >"$work/made"
+echo new | tee "$work"/{made,log,linked} >/dev/null
 kill_program 0
-expect_end old
+expect_end 'old old old'
 
 begin_case "an edit after the rollback, and a removal that the job only looks for"
 begin_bash 'gate 1; a=$(stat -c %s early); read -r b <early; [ ! -e late ] || read -r c <late; gate 2
@@ -267,7 +268,104 @@ ln -sfn second "$work/case"
 kill_program 0
 expect_end old
 
+begin_case "a task of an array gets the copy of an input that has grown"
+SLURM_ARRAY_TASK_ID=1 begin_bash 'lines=$(wc -l <early); gate 1; echo "result $lines"'
+await_gate 1
+echo more >>"$work/early"
+kill_program 0
+expect_end 1
+
+echo "--- listings"
+
+begin_case "a repeated listing has the old names and the job's new ones, and a poll still sees a file come"
+touch "$work"/{a,b}.dat
+# Rank 1 makes a file with another name each time.
+begin_transparent -n 2 --interval off -- bash -c "$gate"'
+    [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ] || { : >"$$.own"; : >../state/made; exit; }
+    until [ -e ../state/made ]; do sleep 0.05; done
+    own=(*.own); files=(*.dat); read -r line <early; gate 1
+    until compgen -G "next.*" >/dev/null; do sleep 0.05; done
+    cat "${own[@]}" && echo "result ${files[*]} ${#own[@]}"'
+await_gate 1
+touch "$work/next.dat" && rm "$work/b.dat"
+kill_program 0
+await_read early 2
+kill_program 0
+expect_end 'a.dat b.dat 1'
+
+begin_case "a file comes after the rollback, and makes Python list the directory for an import too"
+echo 1 | tee "$work"/{a,b}.dat >/dev/null
+cat >"$work/main.py" <<'END'
+import os, time
+def gate(number):
+    open(f"../state/at-{number}", "w").close()
+    while not os.path.exists(f"../state/gate-{number}"):
+        time.sleep(0.05)
+try:
+    import settings
+except ImportError:
+    import glob
+gate(1)
+import colorsys
+total = sum(int(open(name).read()) for name in glob.glob("*.dat"))
+gate(2)
+print("result", total)
+END
+command=(-n 1 --interval off -- /usr/bin/python3 main.py)
+begin_transparent "${command[@]}"
+pass_snapshot
+rm "$room/state/gate-1"
+kill_program 0
+await_text "$notes" 'restarted from snapshot'
+echo 1 >"$work/next.dat"
+pass_gate 1 && await_gate 2
+stop_by TERM
+what="the same line is refused for a new input, but not for a note or a script"
+touch "$work"/{notes.txt,plot.py}
+pass_gate 2
+run_transparent "${command[@]}"
+expect_code 2 "$what"
+expect_text "$err" 'the directory ./ has the new input file next.dat$' "$what"
+rm "$work/next.dat"
+begin_transparent "${command[@]}"
+expect_end 2
+
 echo "--- without copies"
+
+begin_case "a temporary input that is gone must be staged again"
+staged=$room/state/staged
+echo old >"$staged" && make_large "$staged"
+lines='gate 1; read -r line <../state/staged; gate 2; echo "result $line"'
+TMPDIR=$room/state begin_bash "$lines"
+pass_snapshot
+await_read staged 2
+mv "$staged" "$room/away"
+kill_program 0
+pass_gate 2
+finish
+expect_code 66 "$what"
+expect_text "$err" 'input file [^ ]*staged is gone' "$what"
+rm "$room/state"/gate-[12]
+TMPDIR=$room/state begin_bash "$lines"
+await_text "$err" 'resuming'
+mv "$room/away" "$staged"
+expect_end old
+
+begin_case "a damaged row may be that of a repeated read; --force holds for later relaunches"
+begin_transparent -n 1 --interval off -- "$job"
+await_gate 1
+kill_job
+sed -i 's/ early #/ Early #/' "$dir"/transparent/*/input-notes/host-*
+echo new >"$work/early"
+pass_gate 1 && pass_gate 2
+run_cairn resume "$dir"
+expect_code 66 "$what"
+expect_text "$err" 'is damaged, so it is unknown .* --force' "$what"
+rm "$room/state/gate-1"
+begin_transparent --force -n 1 --interval off -- "$job"
+await_read early
+kill_program 0
+expect_end 'new old'
 
 begin_case "a large input: a relaunch and a resume are refused, and nothing is lost"
 make_large "$work/early"

@@ -72,13 +72,20 @@ start "a write that fits in no case costs no snapshot" 'rm old; fallocate -l 100
 finish
 expect_no_text "$err" 'nearly full' "$what"
 
-start "a long manifest" 'gate begin; name=$(printf %0200d 0)
+echo old >"$room/deck"
+start "a long manifest" 'gate begin; read -r line <../deck; name=$(printf %0200d 0)
     for i in $(seq 6000); do : >$0/$name$i; done; head -c 900K ../data >result; gate end'
 await_text "$out" 'at begin' && take_snapshot
 fallocate -l $(($(df -k --output=avail "$small" | tail -n 1) - 2000))K "$small/filler"
 touch "$work/begin"
-await_text "$out" 'at end' && rm "$small/filler" && take_snapshot && kill_job
+await_text "$out" 'at end' && rm "$small/filler" && kill_job
 expect_count "$err" "the list of the program's files was dropped" 1
+echo new >"$room/deck"
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_code 66 "$what"
+expect_text "$err" 'input file [^ ]*deck has changed' "$what"
+begin_transparent --force "${command[@]}"
+await_text "$out" 'at end' && await "the last file" test -s "$small/result" && take_snapshot && kill_job
 touch "$work/end"
 run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 0 "$what"

@@ -119,8 +119,8 @@ for reader in 'tee -a log' 'cat 3>>log'; do
     fi
 done
 
-# The result is the number of files in $room/state/tries, which the test changes.
-changing='echo start; echo "result $(ls '$room'/state/tries | wc -l)"; echo aside >&2; gate go; echo end'
+# The result says whether $room/state/tries/1 exists, which the test makes.
+changing='echo start; echo "result $(ls '$room'/state/tries/1 2>/dev/null | wc -l)"; echo aside >&2; gate go; echo end'
 
 # repeat_differently FILE WHAT [STATUS]: the second execution prints another result.
 repeat_differently() {
