@@ -17,6 +17,9 @@
 #define CAIRN_GRANT_OPENED (-4000)     /* the result of a call that was not made for that reason */
 /* In the sixth argument of a call that has fewer: a guest makes it, and it is not stopped. */
 #define CAIRN_MARK_GUEST 0xca1a55f0U
+/* The C library makes the calls of a listing, so their mark is in the low bits of the buffer's size. */
+#define CAIRN_MARK_LISTING      0xfe5U
+#define CAIRN_MARK_LISTING_BITS 0xfffU
 
 /* fchmod(CAIRN_GRANTS_REQUEST, CAIRN_GRANTS_VERSION) fails, or returns the three numbers in the
  * name of the table: "grants-GENERATION-ATTEMPT-RANK" in the journal's directory. */
@@ -88,7 +91,8 @@ typedef struct cairn_grants {
     /* Which opens for reading may pass, but for paths with one of these base names. */
     _Atomic uint64_t admits_reads;
     char watched[2][256];
-    uint64_t unused[319];
+    _Atomic uint64_t admits_listings; /* not 0: they may pass */
+    uint64_t unused[318];
     cairn_grant items[CAIRN_GRANTS];
 } cairn_grants;
 

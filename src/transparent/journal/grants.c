@@ -206,6 +206,7 @@ void jn_end_grants(cairn_journal *journal)
         }
         grants->has_unlisted = true; /* the epoch stays even, for a process that lives on */
         grants->table.shared->admits_reads = CAIRN_ADMITS_NO_READS;
+        grants->table.shared->admits_listings = 0;
         raise_epoch(grants);
         if (journal->writer->failure == 0) {
             jn_remove_grant_table(&grants->table, journal->directory, journal->writer->name);

@@ -6,8 +6,9 @@
  *   - A lookup, such as stat or access, describes the copy. After the last repeated open it does so
  *     for as long as the caller has the copy open.
  *
- * The filter stops lookups only if journal->gives_inputs was set when the program began. It always
- * stops listings. The owner sees the first call of each, and says which names it must omit or add. */
+ * The filter stops lookups only if journal->gives_inputs was set when the program began. It stops
+ * listings until the owner has had enough. The owner sees the first call of each, and says which names
+ * it must omit or add. */
 #include "foundation/arch/lookups.h"
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
@@ -400,6 +401,9 @@ static void give_to_listing(jn_request *request, const jn_operation *list)
     uint64_t position = 0;
     uint64_t flags = 0;
 
+    if (!is_wanted && journal->listings.count == 0 && journal->grants.table.shared != NULL) {
+        journal->grants.table.shared->admits_listings = 1;
+    }
     if ((listing == NULL && !is_wanted) ||
         jn_read_position(&journal->caller, thread, list->fd, &position, &flags) != 0) {
         return;

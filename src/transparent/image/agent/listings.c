@@ -5,10 +5,12 @@
 #include "transparent/image/agent/ids/confined.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/run_dir.h"
+#include "transparent/image/agent/writes/writes.h"
 
 #include <dirent.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -55,12 +57,42 @@ static void correct_inode(DIR *directory, struct dirent64 *entry)
     errno = error_number;
 }
 
+/* How a DIR of the C library begins. */
+typedef struct stream_head {
+    int fd, lock;
+    size_t capacity; /* of its buffer, in whole pages */
+} stream_head;
+
+/* The journal notes only so many listings. The others pass the filter, by a buffer that seems a little
+ * smaller. A DIR that does not look as expected is left alone. */
+static struct dirent64 *read_marked(DIR *directory)
+{
+    stream_head *const head = (stream_head *)(void *)directory;
+    const size_t capacity = head->capacity;
+    const bool is_marked = cairn_grants_admit_listings() && head->fd == dirfd(directory) && capacity >= BUFSIZ &&
+                           (capacity & CAIRN_MARK_LISTING_BITS) == 0;
+
+    if (is_marked) {
+        head->capacity = (capacity - 1) & ~(size_t)(CAIRN_MARK_LISTING_BITS ^ CAIRN_MARK_LISTING);
+    }
+    struct dirent64 *const entry = CAIRN_NEXT(readdir64)(directory);
+    const int error_number = errno;
+
+    if (is_marked) {
+        head->capacity = capacity;
+    } else if (entry == NULL && cairn_self.control != NULL) {
+        cairn_grants_want_table();
+    }
+    errno = error_number;
+    return entry;
+}
+
 static struct dirent64 *read_entry(DIR *directory)
 {
-    struct dirent64 *entry = CAIRN_NEXT(readdir64)(directory);
+    struct dirent64 *entry = read_marked(directory);
 
     while (entry != NULL && is_omitted(directory, entry)) {
-        entry = CAIRN_NEXT(readdir64)(directory);
+        entry = read_marked(directory);
     }
     if (entry != NULL && !cairn_inodes_pass(entry->d_ino)) {
         correct_inode(directory, entry);

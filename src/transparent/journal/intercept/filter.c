@@ -103,7 +103,11 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
          * descriptor. */
         IS(IF(stops_lookups, SYS_newfstatat), 0, 4), LOAD(args[3]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         IS(IF(stops_lookups, SYS_statx), 0, 4), LOAD(args[2]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
-        CAIRN_LOOKUPS(LOOKUP) CAIRN_LISTINGS(LISTING)
+        CAIRN_LOOKUPS(LOOKUP)
+        /* Listings. The agent's mark does not count while files are hidden. */
+        IS(IF(!stops_lookups, SYS_getdents64), 0, 5), LOAD(args[2]), MASK(CAIRN_MARK_LISTING_BITS),
+            IS(CAIRN_MARK_LISTING, 1, reads >= JN_READS_LISTINGS ? 0 : 1), STOP, ALLOW,
+        CAIRN_LISTINGS(LISTING)
         ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
         /* The last rules: each STOP leads here, and only the calls of a guest still pass. */

@@ -246,6 +246,20 @@ uint64_t cairn_grants_admit_read(const char *path)
     return strcmp(base, now->watched[0]) != 0 && strcmp(base, now->watched[1]) != 0 ? admitted : CAIRN_ADMITS_NO_READS;
 }
 
+void cairn_grants_want_table(void)
+{
+    if (!is_mapped) {
+        cairn_grants_miss(true);
+    }
+}
+
+bool cairn_grants_admit_listings(void)
+{
+    const cairn_grants *now = table;
+
+    return now != NULL && now->admits_listings != 0;
+}
+
 unsigned cairn_grant_find(uint64_t device, uint64_t inode)
 {
     const cairn_grants *now = table;

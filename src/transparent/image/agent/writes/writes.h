@@ -66,6 +66,10 @@ volatile cairn_direct_progress *cairn_grants_progress(unsigned gate);
 /* Which opens of this path for reading may pass until the next cut, as a CAIRN_ADMITS value. The path
  * is readable. */
 uint64_t cairn_grants_admit_read(const char *path);
+/* A call has been stopped that the table might have admitted. After a few, the table is mapped. */
+void cairn_grants_want_table(void);
+/* Whether listings may pass until the next cut. */
+bool cairn_grants_admit_listings(void);
 /* Returns the index of a file's grant, or CAIRN_GRANTS. */
 unsigned cairn_grant_find(uint64_t device, uint64_t inode);
 /* Makes the write and counts it, or returns CAIRN_NOT_MADE. */
