@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The time of day over a stop, with and without --pause-clock: a script, its children, its steps and
-# its files agree on it. `cairn sbatch` warns of the time limits in a script.
+# its files agree on it. A time limit in a command or a submitted script implies the option.
 in_memory=yes
 readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
@@ -85,9 +85,25 @@ run "$cairn" run -n 1 --pause-clock --dir "$dir" -- true
 expect_code 2 "named state"
 expect_text "$err" 'pause-clock is for --transparent' "named state"
 
+what="a time limit in the command implies the option"
+echo "- $what"
+fresh
+limited=(sh -c 'echo begun; until [ -e go ]; do sleep 0.05; done' -maxh 1)
+begin_transparent --interval off -- "${limited[@]}"
+await_text "$out" begun
+stop_run "$dir"
+expect_count "$err" 'time limit.*--no-pause-clock' 1
+touch "$work/go"
+run_cairn resume "$dir"
+expect_text "$dir/invocation.json" '"pause-clock"' "$what"
+run_cairn resume "$dir" --start-over --without pause-clock
+expect_no_text "$dir/invocation.json" pause-clock "$what, but not in a resume"
+run_transparent --no-pause-clock -- "${limited[@]}"
+expect_no_text "$dir/invocation.json" '"pause-clock"' "--no-pause-clock"
+
 echo "- cairn sbatch"
 mkdir "$room/bin"
-printf '#!/bin/sh\n' >"$room/bin/sbatch" && chmod a+rx "$room/bin/sbatch"
+printf '#!/bin/sh\ncat\n' >"$room/bin/sbatch" && chmod a+rx "$room/bin/sbatch"
 
 # submit LINE OPTION...
 submit() {
@@ -98,7 +114,7 @@ submit() {
 
 while read -r verdict line; do
     submit "$line"
-    "expect_$verdict" "$err" 'warning: line 2 .*--pause-clock' "$line"
+    "expect_$verdict" "$out" '^#cairn .*=pause-clock$' "$line"
 done <<'LINES'
 text srun gmx_mpi mdrun -deffnm md -maxh 23.5
 text -maxh $hours
@@ -115,6 +131,10 @@ no_text echo "it took $SECONDS s" >times
 no_text [ $MAX_SECONDS -gt 0 ]
 no_text timeout 1h ./task
 LINES
+submit 'gmx mdrun -maxh 1'
+expect_text "$err" '^cairn: sbatch: line 2 has a time limit' "the note"
+submit 'gmx mdrun -maxh 1' --no-pause-clock
+expect_no_text "$out" '=pause-clock$' "--no-pause-clock"
 submit 'gmx mdrun -maxh 1' --pause-clock
 expect_no_text "$err" 'time limit' "the option"
 submit $'#CAIRN --pause-clock\ngmx mdrun -maxh 1'

@@ -5,6 +5,7 @@
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
+#include "command/cli/run/time_limit.h"
 #include "command/cli/runs/choice.h"
 #include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/contents.h"
@@ -23,6 +24,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
 #include "foundation/os/limits.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
@@ -676,6 +678,21 @@ static bool may_be_script(const run_settings *settings)
                                 cairn_typed_launcher(options->job) == NULL);
 }
 
+/* `cairn resume` remembers the option, unless it is told to forget it. */
+static int imply_paused_clock(run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+
+    if (options->is_resume || !(settings->transparent || settings->script) ||
+        !run_may_imply_paused_clock(&settings->given) || !run_has_time_limit(options->job)) {
+        return CONTINUE;
+    }
+    if (!options->quiet) {
+        cairn_notify(CAIRN_NOTE, "the command " RUN_TIME_LIMIT_NOTE);
+    }
+    return run_take_option(settings, run_find_option("pause-clock"), NULL);
+}
+
 int run_start(const run_settings *settings)
 {
     if (settings->run.job[0] == NULL) {
@@ -706,6 +723,9 @@ int run_start(const run_settings *settings)
 
     if (status == CONTINUE && placed.complete != NULL) {
         status = placed.complete(&placed);
+    }
+    if (status == CONTINUE) {
+        status = imply_paused_clock(&placed);
     }
     if (status == CONTINUE) {
         status = start_in_dir(&placed);

@@ -120,6 +120,10 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
         settings->run.incremental = row->id == OPTION_INCREMENTAL ? "1" : "0";
         return RUN_CONTINUE;
     }
+    if (row->id == OPTION_PAUSE_CLOCK || row->id == OPTION_NO_PAUSE_CLOCK) {
+        settings->run.pause_clock = row->id == OPTION_PAUSE_CLOCK;
+        return RUN_CONTINUE;
+    }
     return cairn_usage_store(row, value, settings, &error) == CAIRN_OK ? RUN_CONTINUE : REFUSE("%s", error.text);
 }
 

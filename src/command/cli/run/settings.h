@@ -9,8 +9,15 @@
 #define RUN_WRONG_GUESS (-2)       /* likewise: the job is a wrapper, and its files are rolled back */
 #define NO_SPARES       UINT32_MAX /* differs from --spares 0 */
 
-/* The table does not store these: two may be repeated, and of the others the later one counts. */
-enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMENTAL };
+/* The table does not store these: two may be repeated, and of each pair the later one counts. */
+enum {
+    OPTION_KILL = 256,
+    OPTION_WITHOUT,
+    OPTION_INCREMENTAL,
+    OPTION_NO_INCREMENTAL,
+    OPTION_PAUSE_CLOCK,
+    OPTION_NO_PAUSE_CLOCK
+};
 
 typedef struct run_settings {
     cairn_run_options run;

@@ -47,9 +47,12 @@ static const cairn_usage_row rows[] = {
     FLAG("share", share,
          "let other users read DIR as far as the umask allows: the command line, the logs and named state, but no "
          "saved process"),
-    FLAG("pause-clock", pause_clock,
-         "with --transparent: the program's time of day stands still while the run is stopped, so that a time limit "
-         "of its own does not count the wait. It may also be given first at a resume"),
+    USAGE_FLAG(
+        "pause-clock", 0, OPTION_PAUSE_CLOCK,
+        "with --transparent: the program's time of day stands still while the run is stopped, so that a time limit "
+        "of its own does not count the wait. It may also be given first at a resume"),
+    USAGE_FLAG("no-pause-clock", 0, OPTION_NO_PAUSE_CLOCK,
+               "keep the true time of day, although the command has a time limit that Cairn recognises"),
     FLAG("own-restart", own_restart,
          "the program continues from its own restart files: take no snapshots and roll no file back, but start the "
          "whole command again after a failure, a stop or a requeue. It may also be given first at a resume"),

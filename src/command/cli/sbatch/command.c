@@ -9,6 +9,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/remember.h"
+#include "command/cli/run/time_limit.h"
 #include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/contents.h"
@@ -405,6 +406,25 @@ static int read_own_options(call *c)
     return status;
 }
 
+static int imply_paused_clock(call *c)
+{
+    batch_submission *const submission = &c->submission;
+
+    if (c->resumes || !run_may_imply_paused_clock(&submission->options)) {
+        return CONTINUE;
+    }
+    const size_t line = run_find_time_limit(&submission->script);
+
+    if (line == 0) {
+        return CONTINUE;
+    }
+    cairn_strings_add(&submission->options, "pause-clock");
+    if (!c->stands_in) {
+        fprintf(stderr, "cairn: %s: line %zu " RUN_TIME_LIMIT_NOTE "\n", submitter()->command, line);
+    }
+    return CONTINUE;
+}
+
 /* The job would refuse them only after its time in the queue. */
 static int check_own_options(call *c)
 {
@@ -702,9 +722,17 @@ static int show_help(call *c)
 
 static int run_steps(const cairn_usage *usage, const char *const *words, bool stands_in)
 {
-    static int (*const steps[])(call *) = {
-        show_help,         get_script,    merge_requests,  choose_requeue, read_own_options,
-        check_own_options, read_withheld, add_first_words, complete,       submit};
+    static int (*const steps[])(call *) = {show_help,
+                                           get_script,
+                                           merge_requests,
+                                           choose_requeue,
+                                           read_own_options,
+                                           imply_paused_clock,
+                                           check_own_options,
+                                           read_withheld,
+                                           add_first_words,
+                                           complete,
+                                           submit};
     call c = {.usage = usage, .syntax = submitter()->syntax, .stands_in = stands_in};
     int status = CONTINUE;
 

@@ -34,7 +34,7 @@ static const char withheld[] =
     " array begin dependency hold open-mode parsable quiet resume signal test-only wait wrap ";
 /* Options that the messages of `cairn run` advise, and that therefore need no prefix. */
 static const char cures[] =
-    " close-connections force ignore-cpu-features other-input own-restart pause-clock start-over ";
+    " close-connections force ignore-cpu-features no-pause-clock other-input own-restart pause-clock start-over ";
 
 typedef struct known_option {
     char name[NAME_BYTES]; /* "": unknown */

@@ -16,13 +16,6 @@
 #define WARN(...) cairn_strings_add(warnings, __VA_ARGS__)
 #define COMMAND   "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
-/* The time limits of GROMACS, Quantum ESPRESSO, CP2K, LAMMPS, GNU parallel, R, Optuna and bash.
- * timeout(1) is not among them, since its timer keeps the time that it had left. */
-static const char time_limits[] =
-    "^([^#]*[^#[:alnum:]_$])?(-maxh([[:space:]]|$)|max_seconds[[:space:]]*=|WALLTIME[[:space:]]+[0-9$]|"
-    "timer[[:space:]]+timeout|parallel[[:space:]][^#]*--timeout|set(Session)?TimeLimit|optimize[(][^#]*timeout|"
-    "[$]?[{]?SECONDS[}\"]*[[:space:]]+-[lg][te]|[(][(][^#)]*\\<SECONDS[^#)]*[<>])";
-
 static void check_script(const batch_submission *submission, bool is_chain, cairn_strings *warnings)
 {
     const struct {
@@ -39,9 +32,6 @@ static void check_script(const batch_submission *submission, bool is_chain, cair
          "after a rerun the script continues, and does not begin again"},
         {"^[^#]*(srun|mpirun|mpiexec)[[:space:]][^;&|]*scontrol[[:space:]]+requeue",
          "after a requeue from within a step the script continues, and does not begin again"},
-        {cairn_strings_find(&submission->options, "pause-clock") != NULL ? NULL : time_limits,
-         "this time limit may count the wait in the queue between two starts, and end the work early. Remove it, or "
-         "give --pause-clock"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},
