@@ -54,13 +54,26 @@ enter swordfish
 await_text "$screen" 'letters 9\.'
 ! grep -r swordfish "$dir" "$screen" || fail "$what"
 
-what="a resume without a terminal"
+what="a resume without a terminal does not end the input unasked"
 echo "- $what"
 press '\003'
 expect_status 85
 start 'setsid -w cairn resume $D-ask </dev/null'
+expect_status 66
+expect_text "$screen" 'waits for standard input' "$what"
+start 'setsid -w cairn resume $D-ask --other-input </dev/null'
 expect_status 0
 expect_text "$screen" 'ended\.' "$what"
+
+what="a job that does not read on needs no terminal, even if its launcher reads ahead"
+echo "- $what"
+start 'cairn --dir $D-idle sh -c "read x; echo idle \$x.; until [ -e go ]; do sleep 0.05; done; mpirun -n 1 sleep 1"'
+enter now
+await_text "$screen" 'idle now\.'
+press '\003'
+expect_status 85
+start ': >go; setsid -w cairn resume $D-idle </dev/null'
+expect_status 0
 
 enter exit
 finish

@@ -3,6 +3,7 @@
 #include "command/cli/run/detect.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/restart/origin.h"
+#include "command/supervisor/stdin/edited.h"
 #include "command/supervisor/stdin/source.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -316,7 +317,9 @@ static cairn_likeness compare_input(runs_command *command, const char *dir, cons
         return RUNS_ALIKE;
     }
     if (strcmp(record->input, CAIRN_INPUT_IS_COPIED) != 0) {
-        return compare_with_digest(command, record->input);
+        const cairn_likeness compared = compare_with_digest(command, record->input);
+
+        return compared == RUNS_OTHER && cairn_input_precedes_requeue(dir, record) ? RUNS_ALIKE : compared;
     }
     cairn_input_copy_init(&copy, cairn_input_copy_dir(path, dir, record->run));
     const cairn_likeness likeness = cairn_input_copy_refresh(&copy, NULL) == CAIRN_OK && copy.sums >= 0

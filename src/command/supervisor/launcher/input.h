@@ -20,6 +20,7 @@ typedef struct cairn_job_input {
     char reference[CAIRN_INPUT_REFERENCE_BYTES]; /* CONFIG_INPUT, or "" */
     char digest[CAIRN_DIGEST_TEXT_BYTES];        /* stands for a stream in run.json; "": the file's */
     bool is_unknown;                             /* it has not been compared with the run's */
+    bool is_edited;                              /* the job reads the run's copy instead (stdin/edited.h) */
     cairn_input_copy earlier;                    /* has what was consumed before the run was chosen */
 } cairn_job_input;
 

@@ -2,9 +2,11 @@
 
 #include "command/start/facts.h"
 #include "command/supervisor/restart/own_restart.h"
+#include "command/supervisor/stdin/edited.h"
 #include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/stdin/stream.h"
+#include "command/supervisor/steps/end.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -13,6 +15,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/check.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -204,6 +207,25 @@ static void adapt_source(cairn_input_source *source, const cairn_run_options *op
     }
 }
 
+/* The companion then finds the run's copy, as it does after a rollback. */
+static void keep_original(cairn_job_input *input, const cairn_run_record *record, const cairn_run_options *options,
+                          cairn_console *console)
+{
+    char digest[CAIRN_DIGEST_TEXT_BYTES];
+
+    if (options->other_input || options->force || !cairn_input_precedes_requeue(options->dir, record)) {
+        return;
+    }
+    cairn_job_input_digest(input, digest);
+    input->is_edited = strcmp(digest, record->input) != 0;
+    if (input->is_edited) {
+        cairn_console_print(console, CAIRN_WARNING,
+                            "the file of standard input has been edited; the run in %s continues with the original",
+                            options->dir);
+    }
+    set_digest(input->digest, record->input);
+}
+
 cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error)
 {
@@ -237,6 +259,8 @@ cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_option
         /* Without a state there is nothing that the input could contradict. */
         set_digest(input->digest, CAIRN_INPUT_IS_COPIED);
         input->is_unknown = continues;
+    } else if (continues && source->kind == CAIRN_SOURCE_FILE) {
+        keep_original(input, record, options, console);
     }
     cairn_run_record_free(record);
     return status;
@@ -291,6 +315,22 @@ static cairn_status create_copy(cairn_job_input *input, uint64_t inherited, bool
     return status;
 }
 
+/* The companion of a script sees only that the stand-in of a step polls the input. */
+static bool has_reading_step(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    cairn_input_copy copy;
+    bool has = false;
+
+    for (uint64_t number = cairn_step_count(dir); number > 0 && !has; number--) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL);
+        cairn_input_copy_init(&copy, step);
+        has = !cairn_step_has_ended(step) && cairn_input_copy_taken(&copy) > 0 &&
+              !cairn_step_has(step, RUNDIR_STEP_INPUT_END);
+    }
+    return has;
+}
+
 /* Connects the source to a copy that has its beginning from an earlier start. */
 static cairn_status continue_copy(cairn_job_input *input, bool is_refused, cairn_error *error)
 {
@@ -320,6 +360,20 @@ static cairn_status continue_copy(cairn_job_input *input, bool is_refused, cairn
                           "in the same pipeline, or add --other-input to end the input there",
                           stream->options->dir, copy->bytes);
     }
+    /* Only a companion can tell whether the program waits for more. */
+    if (stream->options->kind.saves_processes && !stream->options->other_input && !stream->options->force) {
+        if (copy->bytes > 0 && has_reading_step(stream->options->dir)) {
+            return cairn_fail(error, CAIRN_E_STATE,
+                              "a step of the run in %s reads standard input, which had not ended: resume the run on a "
+                              "terminal, or add --other-input to end the input there",
+                              stream->options->dir);
+        }
+        cairn_console_print(stream->console, CAIRN_NOTE,
+                            "the run's standard input was a %s that had not ended, and gets nothing more now",
+                            copy->is_typed ? "terminal" : "pipe");
+        stream->source = NULL;
+        return cairn_input_copy_set_cut(copy, true, error);
+    }
     cairn_console_print(stream->console, copy->is_typed && copy->bytes == 0 ? CAIRN_NOTE : CAIRN_WARNING,
                         "the run's standard input was a %s that had not ended; it now ends after %" PRIu64 " bytes",
                         copy->is_typed ? "terminal" : "pipe", copy->bytes);
@@ -333,6 +387,7 @@ static cairn_status use_own_copy(cairn_job_input *input, const cairn_run *run, c
 
     status = status == CAIRN_OK ? new_stream(input, run, dir, error) : status;
     status = status == CAIRN_OK ? cairn_input_copy_refresh(&input->stream->copy, error) : status;
+    status = status == CAIRN_OK ? cairn_input_copy_set_cut(&input->stream->copy, false, error) : status;
     return status == CAIRN_OK ? continue_copy(input, is_refused, error) : status;
 }
 
@@ -442,7 +497,7 @@ cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_er
     if (status == CAIRN_OK && input->stream != NULL) {
         status = cairn_input_stream_start(input->stream, error);
     }
-    const bool continues = run->has_state || (options->is_resume && !options->other_input);
+    const bool continues = run->has_state || input->is_edited || (options->is_resume && !options->other_input);
 
     if (status != CAIRN_OK) {
         return status;

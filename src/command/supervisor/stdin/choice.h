@@ -1,5 +1,6 @@
 /* Chooses what rank 0 reads: a file, a new copy of what arrives (stream.h), or the copy that the
- * run has already. A terminal continues that copy; any other input must repeat it first. */
+ * run has already. A terminal continues that copy; any other input must repeat it first. If
+ * nothing continues it, the copy is *cut*, and the companion ends a launch that waits for more. */
 #ifndef CAIRN_SUPERVISOR_STDIN_CHOICE_H
 #define CAIRN_SUPERVISOR_STDIN_CHOICE_H
 

@@ -474,6 +474,30 @@ cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error)
     return CAIRN_OK;
 }
 
+cairn_status cairn_input_copy_set_cut(const cairn_input_copy *copy, bool is_cut, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)path_of(path, copy, RUNDIR_INPUT_CUT);
+    if (!is_cut) {
+        return unlink(path) == 0 || errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "remove");
+    }
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
+
+    if (fd < 0) {
+        return cairn_fail_errno(error, errno, path, "create");
+    }
+    cairn_close(&fd);
+    return CAIRN_OK;
+}
+
+bool cairn_input_copy_is_cut(const cairn_input_copy *copy)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(path_of(path, copy, RUNDIR_INPUT_CUT), F_OK) == 0;
+}
+
 /* ---------------------------------------------------------------- the job's position */
 
 cairn_status cairn_input_copy_report_taken(const cairn_input_copy *copy, uint64_t taken, cairn_error *error)

@@ -1,10 +1,11 @@
 /* The copy of standard input that arrives on a terminal, a pipe or a socket. One writer appends to
  * it, and ranks read it meanwhile (feed.h). The writer is the supervisor, or for a step of a job
- * script the stand-in. The copy is four files of one directory:
+ * script the stand-in. The copy is these files of one directory:
  *
  *     stdin         the bytes; those beyond the length in stdin-sums do not count
  *     stdin-sums    a header, and then a line with the checksum of each complete block
  *     stdin-end     empty; it exists once the input has ended
+ *     stdin-cut     empty; the input has not ended, but nothing continues it in this start
  *     stdin-wanted  its size is the number of bytes that the job has taken
  *
  * The header is one line of fixed width. It is overwritten once all that it covers is durable:
@@ -73,6 +74,10 @@ cairn_status cairn_input_copy_store(cairn_input_copy *copy, const char *data, si
 cairn_status cairn_input_copy_create(cairn_input_copy *copy, bool is_typed, cairn_error *error);
 /* Marks the copy as complete. The caller syncs the directory. */
 cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error);
+
+/* Sets or removes the mark of a copy that is cut. */
+cairn_status cairn_input_copy_set_cut(const cairn_input_copy *copy, bool is_cut, cairn_error *error);
+bool cairn_input_copy_is_cut(const cairn_input_copy *copy);
 
 /* A reader tells the writer how many bytes the job has taken. The number only grows. */
 cairn_status cairn_input_copy_report_taken(const cairn_input_copy *copy, uint64_t taken, cairn_error *error);

@@ -40,7 +40,7 @@ static bool is_awaited(const stream_connection *c, const cairn_tree *tree)
     }
     return reads_keys || (fcntl(c->theirs, F_GETFL) & O_NONBLOCK) != 0 ||
            fcntl(c->theirs, F_GETSIG) != CAIRN_TERMINAL_OFFER || cairn_terminal_has_reader(c->ours) ||
-           (tree != NULL && given_is_polled(tree, c->theirs));
+           (tree != NULL && stream_find_wait(tree, c->theirs) != STREAM_IS_IGNORED);
 }
 
 /* `stty sane` clears the flag. */
@@ -103,6 +103,17 @@ static void answer(given_item *item, given_context *context)
     }
 }
 
+/* A program that polls gets Ctrl-D again each time that it has taken one. */
+static double serve_cut(given_item *item, given_context *context)
+{
+    if (unread_in(item->inlet.connection.theirs) == 0 &&
+        inlet_watch_cut(&item->inlet, context->tree, &context->error)) {
+        (void)type(item, &(char){CEOF}, 1);
+        item->typed = 0;
+    }
+    return cairn_monotonic() + PAUSE_SECONDS_MAX;
+}
+
 static double serve(given_item *item, given_context *context, struct pollfd wait[static 2])
 {
     cairn_input_feed *const feed = &item->inlet.feed;
@@ -111,6 +122,9 @@ static double serve(given_item *item, given_context *context, struct pollfd wait
 
     if (item->has_news) {
         (void)cairn_input_copy_refresh(&feed->copy, &context->error);
+    }
+    if (inlet_is_at_cut(&item->inlet)) {
+        return serve_cut(item, context);
     }
     (void)poll(&keys, 1, 0);
     if (feed->fed >= feed->copy.bytes && !feed->copy.is_complete && keys.revents != POLLIN) {

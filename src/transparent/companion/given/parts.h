@@ -63,8 +63,4 @@ void given_connect_trap(given_item *item, given_context *context);
 /* Fails with "descriptor N WHY". */
 void given_refuse(const given_item *item, given_context *context, const char *why);
 
-/* --- waiting.c --- */
-/* Whether a thread of the tree waits for input on the terminal, in poll, select or epoll. */
-bool given_is_polled(const cairn_tree *tree, int terminal);
-
 #endif

@@ -73,7 +73,7 @@ static double serve_source(given_item *item, given_context *context, struct poll
     if (item->has_news) {
         in->feed.look_at = 0;
     }
-    inlet_move(in, &context->error);
+    inlet_move(in, context->tree, &context->error);
     if (in->feed.reported != reported) {
         (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
     }

@@ -1,15 +1,21 @@
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/base/fail.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
 #include <math.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+
+/* Between two looks at a program whose input is cut. */
+#define CUT_PAUSE_SECONDS_MIN 0.02
+#define CUT_PAUSE_SECONDS_MAX 10.0
 
 void inlet_find(stream_inlet *in, const char *dir, const char *run, bool is_step)
 {
@@ -21,6 +27,10 @@ void inlet_find(stream_inlet *in, const char *dir, const char *run, bool is_step
         (void)cairn_rundir_of_run(path, dir, run, RUNDIR_KEPT_INPUT, NULL);
         cairn_input_copy_init_file(&in->feed.copy, path);
     }
+    if (!is_step && in->feed.copy.dir[0] != '\0') {
+        cairn_fs_refresh(AT_FDCWD, in->feed.copy.dir);
+        in->is_cut = cairn_input_copy_is_cut(&in->feed.copy);
+    }
 }
 
 double inlet_due(const stream_inlet *in)
@@ -28,10 +38,39 @@ double inlet_due(const stream_inlet *in)
     return in->connection.ours >= 0 ? cairn_input_feed_due(&in->feed) : (double)INFINITY;
 }
 
-void inlet_move(stream_inlet *in, cairn_error *error)
+bool inlet_is_at_cut(const stream_inlet *in)
+{
+    return in->is_cut && !in->feed.copy.is_complete && in->feed.fed >= in->feed.copy.bytes;
+}
+
+/* A launcher or ssh polls its input whether or not anything needs it, and so gets the end. */
+bool inlet_watch_cut(stream_inlet *in, const cairn_tree *tree, cairn_error *error)
+{
+    const double now = cairn_monotonic();
+
+    if (tree == NULL || now < in->cut_look_at || error->status != CAIRN_OK) {
+        return false;
+    }
+    in->cut_since = in->cut_since > 0 ? in->cut_since : now;
+    in->cut_look_at = now + cairn_pause_after(now - in->cut_since, CUT_PAUSE_SECONDS_MIN, CUT_PAUSE_SECONDS_MAX);
+    const stream_wait wait = stream_find_wait(tree, in->connection.theirs);
+
+    if (wait == STREAM_IS_READ) {
+        (void)cairn_fail(error, CAIRN_E_CORRUPT,
+                         "the program waits for standard input, which had not ended, and which nothing continues now. "
+                         "Resume the run %s, or add --other-input to end the input there",
+                         in->feed.copy.is_typed ? "on a terminal" : "in the same pipeline");
+    }
+    return wait == STREAM_IS_POLLED;
+}
+
+void inlet_move(stream_inlet *in, const cairn_tree *tree, cairn_error *error)
 {
     if (error->status == CAIRN_OK) {
         (void)cairn_input_feed_move(&in->feed, &in->connection.ours, error);
+    }
+    if (in->connection.ours >= 0 && inlet_is_at_cut(in) && inlet_watch_cut(in, tree, error)) {
+        cairn_close(&in->connection.ours);
     }
 }
 
@@ -66,7 +105,7 @@ void inlet_begin(stream_inlet *in, uint64_t from, cairn_error *error)
     }
     if (in->has_input) {
         stream_open_pipe(&in->connection, true, error);
-        inlet_move(in, error);
+        inlet_move(in, NULL, error);
         return;
     }
     /* Writable, since a restore connects every descriptor of /dev/null to this one. */

@@ -13,6 +13,7 @@
 #include "foundation/rundir/terminal.h"
 #include "transparent/companion/streams/repeat.h"
 #include "transparent/image/output_gate.h"
+#include "transparent/image/tree.h"
 #include "transparent/journal/journal.h"
 
 #include <stdatomic.h>
@@ -215,11 +216,23 @@ void log_follow(char path[static CAIRN_PATH_BYTES], int fd);
 /* Waits until the supervisor has written so many lines of the file. False: it takes too long. */
 bool log_await(const cairn_output_file *file, uint64_t lines);
 
+/* --- waiting.c --- */
+typedef enum stream_wait {
+    STREAM_IS_IGNORED,
+    STREAM_IS_POLLED, /* in poll, select or epoll, together with other descriptors */
+    STREAM_IS_READ    /* a thread is blocked on it alone */
+} stream_wait;
+
+/* How the tree waits for input on this descriptor of the companion. */
+stream_wait stream_find_wait(const cairn_tree *tree, int theirs);
+
 /* --- inlet.c: from a file to the program --- */
 typedef struct stream_inlet {
     stream_connection connection;
-    bool has_input; /* otherwise the rank reads /dev/null */
-    bool may_drop;  /* it is the only reader, and the user can give the input again */
+    bool has_input;                /* otherwise the rank reads /dev/null */
+    bool may_drop;                 /* it is the only reader, and the user can give the input again */
+    bool is_cut;                   /* the input has not ended, but nothing continues it (stdin/copy.h) */
+    double cut_since, cut_look_at; /* by cairn_monotonic: the program has all that the copy holds */
     cairn_spool spool;
     cairn_input_feed feed;
 } stream_inlet;
@@ -231,7 +244,13 @@ void inlet_begin(stream_inlet *in, uint64_t from, cairn_error *error);
 /* When inlet_move is to look for more input, by cairn_monotonic; INFINITY: it waits for the
  * pipe. */
 double inlet_due(const stream_inlet *in);
-void inlet_move(stream_inlet *in, cairn_error *error);
+/* `tree` may be NULL. */
+void inlet_move(stream_inlet *in, const cairn_tree *tree, cairn_error *error);
+/* Whether the program has got all of an input that is cut. */
+bool inlet_is_at_cut(const stream_inlet *in);
+/* Call it there now and then. It fails if the program waits for nothing else, and returns true if the
+ * program is to get the end of the input. */
+bool inlet_watch_cut(stream_inlet *in, const cairn_tree *tree, cairn_error *error);
 /* The bytes that the program has read. */
 uint64_t inlet_position(const stream_inlet *in, cairn_error *error);
 /* Drops those bytes, if the disk is nearly full. Returns when to call it again. */

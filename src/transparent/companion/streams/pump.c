@@ -214,7 +214,7 @@ void *streams_serve(void *context)
             }
         }
         if (fds[1].revents != 0 || !isinf(input_due)) {
-            inlet_move(&s->inlet, &s->error);
+            inlet_move(&s->inlet, s->tree, &s->error);
         }
     }
     (void)streams_unlock(s, NULL);

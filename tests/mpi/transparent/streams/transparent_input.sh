@@ -85,6 +85,72 @@ expect_code 0 "$what"
 expect_text "$err" 'warning: .*it now ends after 14 bytes' "$what"
 expect_seen "one two three end"
 
+# stop_on_silent_pipe OPTION... -- PROGRAM ARG...: the program prints "begun".
+stop_on_silent_pipe() {
+    fresh
+    begin_on_pipe --interval off "$@"
+    await_text "$out" begun
+    stop_run "$dir"
+    exec {writer}>&-
+}
+
+for form in '-n 1' --script; do
+    what="a pipe that has given nothing yet does not end at a resume ($form)"
+    echo "- $what"
+    # shellcheck disable=SC2086 # the form is two words
+    stop_on_silent_pipe $form -- sh -c 'echo begun; sort >seen'
+    run_cairn resume "$dir"
+    expect_code 66 "$what"
+    expect_count "$err" 'waits for standard input' 1
+    run "${as_user[@]}" sh -c 'printf "%s\n" b a | "$@"' - "$cairn" resume "$dir"
+    expect_code 0 "$what"
+    expect_seen "a b"
+done
+
+what="a job that does not read needs no such pipe"
+echo "- $what"
+stop_on_silent_pipe -n 1 -- sh -c 'echo begun; until [ -e go ]; do sleep 0.05; done'
+touch "$work/go"
+run_cairn resume "$dir"
+expect_code 0 "$what"
+
+kill_case() {
+    rm -f "$work"/{go,seen}
+    "${as_user[@]}" SLURM_JOB_ID=7 "$cairn" sh case <"$work/in" >"$out" 2>"$err" &
+    pid=$!
+    started+=("$pid")
+    await_text "$work/seen" .
+    dir=$work/cairn-case kill_job
+    touch "$work/go"
+}
+
+# requeue COMMAND: a job script that does that first.
+requeue() {
+    run "${as_user[@]}" SLURM_JOB_ID=7 SLURM_RESTART_COUNT=1 sh -c "$1"'; "$0" sh case <in; exit' "$cairn"
+}
+
+has_aged() {
+    [ "$(date +%s)" -gt $(($(stat -c %Z "$1") + 2)) ]
+}
+
+what="a requeue before the first snapshot gives the original of an edited file"
+echo "- $what"
+fresh
+echo 'read -r case; echo "$case" >>seen; until [ -e go ]; do sleep 0.05; done' >"$work/case"
+echo first >"$work/in" && give "$work/in"
+kill_case
+echo next >"$work/in"
+until_true "$limit" has_aged "$work/in"
+requeue :
+expect_code 0 "$what"
+expect_seen first
+
+what="but not if the job has written the file itself"
+echo "- $what"
+kill_case
+requeue 'echo own >in'
+expect_text "$work/seen" own "$what"
+
 what="a long pipe is not consumed by a job that does not read"
 echo "- $what"
 fresh

@@ -87,6 +87,8 @@ expect_status 0
 "$cairn" status "$dir" >"$room/status"
 show=$room/status expect_text "$room/status" ': stopped' "$what"
 show=$room/status expect_no_text "$room/status" WARNING "$what"
+start 'cairn resume $D </dev/null'
+expect_status 2
 start 'cairn resume $D'
 enter 7
 press '\004'

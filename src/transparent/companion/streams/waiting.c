@@ -1,6 +1,6 @@
-/* Finds out from /proc whether a program waits for a terminal together with other events. If that is
- * hidden, the answer is yes, since the program must not wait in vain. */
-#include "transparent/companion/given/parts.h"
+/* Finds out from /proc how a program waits for a terminal or a pipe. If that is hidden, it counts as
+ * polling, since the program must not wait in vain. */
+#include "transparent/companion/streams/parts.h"
 
 #include "foundation/arch/arch.h"
 #include "foundation/base/parse.h"
@@ -8,6 +8,7 @@
 #include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -29,16 +30,31 @@ static bool is_in_poll(pid_t thread, uint64_t address, uint64_t count, int fd)
     return false;
 }
 
-static bool is_in_select(pid_t thread, uint64_t address, int count, int fd)
+static stream_wait polls_if(bool polls)
 {
+    return polls ? STREAM_IS_POLLED : STREAM_IS_IGNORED;
+}
+
+static stream_wait stronger(stream_wait one, stream_wait other)
+{
+    return one > other ? one : other;
+}
+
+static stream_wait wait_in_select(pid_t thread, const long arguments[static ARGUMENTS], int fd)
+{
+    const int count = (int)arguments[0];
+    const uint64_t bit = UINT64_C(1) << (fd % 64);
     uint64_t word = 0;
 
-    return fd < count && cairn_peek(thread, address + ((uint64_t)fd / 64 * sizeof word), &word, sizeof word) == 0 &&
-           (word >> fd % 64 & 1) != 0;
+    if (fd >= count ||
+        cairn_peek(thread, (uint64_t)arguments[1] + ((uint64_t)fd / 64 * sizeof word), &word, sizeof word) != 0) {
+        return STREAM_IS_IGNORED;
+    }
+    return word == bit && count <= 64 && arguments[2] == 0 ? STREAM_IS_READ : polls_if((word & bit) != 0);
 }
 
 /* A poll that was paused continues as restart_syscall, with its arguments. */
-static bool is_blocked_on(pid_t thread, int fd)
+static stream_wait wait_of_thread(pid_t thread, int fd)
 {
     char *const text = cairn_proc_read(thread, "syscall", NULL);
     const char *at = text;
@@ -46,7 +62,7 @@ static bool is_blocked_on(pid_t thread, int fd)
     uint32_t number = 0;
 
     if (text == NULL) {
-        return !cairn_proc_has_ended(thread);
+        return polls_if(!cairn_proc_has_ended(thread));
     }
     bool is_in_call = cairn_take_u32(&at, &number);
 
@@ -57,11 +73,19 @@ static bool is_blocked_on(pid_t thread, int fd)
         arguments[i] = (long)word;
     }
     free(text);
-    if (is_in_call && (number == SYS_ppoll || number == CAIRN_ARCH_SYS_POLL || number == SYS_restart_syscall)) {
-        return is_in_poll(thread, (uint64_t)arguments[0], (uint16_t)arguments[1], fd);
+    if (!is_in_call) {
+        return STREAM_IS_IGNORED;
     }
-    return is_in_call && cairn_arch_common_call(number, arguments).number == SYS_pselect6 &&
-           is_in_select(thread, (uint64_t)arguments[1], (int)arguments[0], fd);
+    if (number == SYS_read || number == SYS_readv || number == SYS_splice || number == SYS_tee) {
+        return (int)arguments[0] == fd ? STREAM_IS_READ : STREAM_IS_IGNORED;
+    }
+    if (number == SYS_ppoll || number == CAIRN_ARCH_SYS_POLL || number == SYS_restart_syscall) {
+        const bool polls = is_in_poll(thread, (uint64_t)arguments[0], (uint16_t)arguments[1], fd);
+
+        return polls && arguments[1] == 1 ? STREAM_IS_READ : polls_if(polls);
+    }
+    return cairn_arch_common_call(number, arguments).number == SYS_pselect6 ? wait_in_select(thread, arguments, fd)
+                                                                            : STREAM_IS_IGNORED;
 }
 
 static bool is_in_epoll(pid_t pid, int fd)
@@ -80,16 +104,16 @@ static bool is_in_epoll(pid_t pid, int fd)
     return is_found;
 }
 
-static bool waits_for(pid_t pid, int fd)
+static stream_wait wait_of_process(pid_t pid, int fd)
 {
     cairn_dir threads = cairn_proc_threads(pid);
-    bool is_found = is_in_epoll(pid, fd);
+    stream_wait found = polls_if(is_in_epoll(pid, fd));
 
-    for (pid_t thread = 0; !is_found && (thread = cairn_proc_next(&threads)) > 0;) {
-        is_found = is_blocked_on(thread, fd);
+    for (pid_t thread = 0; (thread = cairn_proc_next(&threads)) > 0;) {
+        found = stronger(found, wait_of_thread(thread, fd));
     }
     cairn_dir_close(&threads);
-    return is_found;
+    return found;
 }
 
 static bool leads_to(pid_t pid, int fd, const char *name)
@@ -102,18 +126,20 @@ static bool leads_to(pid_t pid, int fd, const char *name)
 }
 
 /* A process that begins to exit hides its calls too, so the descriptor is examined again. */
-static bool waits_for_name(pid_t pid, const char *name)
+static stream_wait wait_for_name(pid_t pid, const char *name)
 {
     char path[CAIRN_PATH_BYTES];
+    stream_wait found = STREAM_IS_IGNORED;
 
     CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
         const int fd = (int)cairn_leading_u64(entry.name, 0);
+        const stream_wait wait = leads_to(pid, fd, name) ? wait_of_process(pid, fd) : STREAM_IS_IGNORED;
 
-        if (leads_to(pid, fd, name) && waits_for(pid, fd) && leads_to(pid, fd, name)) {
-            return true;
+        if (wait > found && leads_to(pid, fd, name)) {
+            found = wait;
         }
     }
-    return false;
+    return found;
 }
 
 static bool can_list_children(void)
@@ -125,16 +151,20 @@ static bool can_list_children(void)
     return can;
 }
 
-bool given_is_polled(const cairn_tree *tree, int terminal)
+stream_wait stream_find_wait(const cairn_tree *tree, int theirs)
 {
     char name[CAIRN_PATH_BYTES];
     size_t count = 0;
-    pid_t *const pids = cairn_descendants(cairn_tree_keeper(tree), &count);
-    bool is_found = (count == 0 && !can_list_children()) || !cairn_proc_fd_path(terminal, name);
 
-    for (size_t i = 0; i < count && !is_found; i++) {
-        is_found = waits_for_name(pids[i], name);
+    if (!cairn_proc_fd_path(theirs, name)) {
+        return STREAM_IS_POLLED;
+    }
+    pid_t *const pids = cairn_descendants(cairn_tree_keeper(tree), &count);
+    stream_wait found = polls_if(count == 0 && !can_list_children());
+
+    for (size_t i = 0; i < count && found != STREAM_IS_READ; i++) {
+        found = stronger(found, wait_for_name(pids[i], name));
     }
     free(pids);
-    return is_found;
+    return found;
 }
