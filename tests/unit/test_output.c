@@ -212,6 +212,16 @@ static bool has_warned(const char *text)
     return strstr(take(console.err), text) != NULL;
 }
 
+/* A new supervisor, with `>>` and the same file. It leaves no output open. */
+static bool refuses_to_append(void)
+{
+    cairn_output_close(output);
+    cairn_close(&console.out);
+    console.out = open(log_path, O_WRONLY | O_APPEND);
+    output = NULL;
+    return cairn_output_open(&output, directory, &options, &console, NULL) == CAIRN_E_CORRUPT;
+}
+
 static void a_pipe_is_told_of_a_difference_once_at_the_end(void)
 {
     begin();
@@ -296,8 +306,11 @@ static void text_of_others_is_never_lost(void)
     print(0, "took 2 s\n");
     CU_ASSERT(ends_with_warning("/rank-000000"));
     CU_ASSERT(file_has("log", "mine 1 s\n"));
-    redirect("log", O_APPEND);
-    CU_ASSERT(has_warned("was changed since"));
+    CU_ASSERT(refuses_to_append());
+    CU_ASSERT_EQUAL(setenv("SLURM_JOB_ID", "7", 1), 0);
+    open_output();
+    CU_ASSERT_EQUAL(unsetenv("SLURM_JOB_ID"), 0);
+    CU_ASSERT(has_warned("NOT EXACT"));
     print(0, "end\n");
     CU_ASSERT(file_has("log", "mine 1 s\nend\n"));
     end();
@@ -549,6 +562,41 @@ static void damaged_records_lose_nothing(void)
     redirect("log", O_TRUNC);
     CU_ASSERT_STRING_EQUAL(last_words(), "");
     CU_ASSERT(file_has("log", "a\nb\nc\nd\n"));
+    end();
+}
+
+/* Prints a line while no record of it can be written. */
+static void print_on_full_disk(void)
+{
+    static const cairn_rundir_entry records[] = {RUNDIR_SHOWN, RUNDIR_BATCH};
+    char paths[2][CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < 2; i++) {
+        (void)cairn_rundir_child(paths[i], directory, records[i], 0, NULL);
+        (void)unlink(paths[i]);
+        CU_ASSERT_EQUAL(symlink("/dev/full", paths[i]), 0);
+    }
+    print(0, "a\n");
+    show();
+    (void)unlink(paths[0]);
+    (void)unlink(paths[1]);
+}
+
+static void output_without_a_record_is_not_repeated_in_silence(void)
+{
+    begin();
+    print_on_full_disk();
+    replace_supervisor();
+    CU_ASSERT(has_warned("NOT EXACT"));
+    end();
+
+    begin_file();
+    print_on_full_disk();
+    CU_ASSERT(refuses_to_append());
+    redirect("log", O_TRUNC);
+    CU_ASSERT(strstr(last_words(), "NOT EXACT") == NULL);
+    CU_ASSERT(file_has("log", "a\n"));
+    redirect("log", O_APPEND);
     end();
 }
 
@@ -992,6 +1040,7 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
           {"a near rank", only_the_file_of_a_near_rank_stays_open},
           {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing},
+          {"no record", output_without_a_record_is_not_repeated_in_silence},
           {"binary data", binary_data_that_differs_is_inexact},
           {"old positions", positions_of_earlier_releases_are_no_difference},
           {"the hash", the_hash_does_not_depend_on_the_pieces},

@@ -227,18 +227,24 @@ static uint64_t name_of_peer(uint64_t inode)
     return cairn_digest_of(name, strlen(name)).low;
 }
 
+static uint64_t name_of_reading_end(int fd)
+{
+    struct stat about = {0};
+
+    (void)fstat(fd, &about);
+    return S_ISSOCK(about.st_mode) ? name_of_peer(about.st_ino) : name_of(getpid(), fd);
+}
+
 cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double since)
 {
     struct sockaddr_un server = {0};
     socklen_t bytes = sizeof server - 1;
-    struct stat about = {0};
 
     /* What a server does with the lines cannot be told from its files. */
     if (getpeername(fd, (struct sockaddr *)&server, &bytes) == 0 && bytes > sizeof server.sun_family) {
         return (cairn_consumers){.is_journal = cairn_starts_with(server.sun_path, JOURNAL_SOCKET)};
     }
-    (void)fstat(fd, &about);
-    const uint64_t pipe = S_ISSOCK(about.st_mode) ? name_of_peer(about.st_ino) : name_of(getpid(), fd);
+    const uint64_t pipe = name_of_reading_end(fd);
     const double deadline = cairn_attended() + START_SECONDS;
     survey s = take_survey(pipe, lines, since);
     bool was_busy = true;
@@ -250,6 +256,51 @@ cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double sin
         s = take_survey(pipe, lines, since);
     }
     return s.found;
+}
+
+/* ---------------------------------------------------------------- the writers of a file */
+
+static bool reads_any(pid_t pid, const survey *s)
+{
+    for (size_t i = 0; i < s->pipe_count; i++) {
+        if (reads(pid, s->pipes[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+cairn_file_writers cairn_consumers_find_writers(int pipe, const char *path)
+{
+    char link[CAIRN_PATH_BYTES];
+    survey s = {0};
+    bool is_seen = false;
+    bool all_append = true;
+
+    if (cairn_output_fd_is_pipe(pipe)) {
+        s = take_survey(name_of_reading_end(pipe), &(cairn_pack){0}, 0);
+    }
+    if (realpath(path, link) == NULL) {
+        return CAIRN_WRITERS_MAY_OVERWRITE;
+    }
+    const uint64_t file = cairn_digest_of(link, strlen(link)).low;
+
+    CAIRN_PROC_EACH(pid) {
+        CAIRN_DIR_EACH(entry, cairn_proc_path(link, pid, "fd")) {
+            const int fd = (int)cairn_leading_i64(entry.name, -1);
+
+            if (name_of(pid, fd) != file || !is_open_for(pid, fd, S_IWUSR)) {
+                continue;
+            }
+            /* Under `2>>FILE`, a pager has the file as its standard error. */
+            if (fd != STDERR_FILENO && reads_any(pid, &s)) {
+                return CAIRN_WRITERS_READ_PIPE;
+            }
+            is_seen = true;
+            all_append = all_append && appends(pid, fd);
+        }
+    }
+    return is_seen && all_append ? CAIRN_WRITERS_APPEND : CAIRN_WRITERS_MAY_OVERWRITE;
 }
 
 /* ---------------------------------------------------------------- the same pipe */

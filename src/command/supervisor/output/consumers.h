@@ -18,6 +18,15 @@ typedef struct cairn_consumers {
  * file that was last written before `since`, a time of day, has the lines only from an earlier run. */
 cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double since);
 
+typedef enum cairn_file_writers {
+    CAIRN_WRITERS_APPEND,        /* so further lines can be appended */
+    CAIRN_WRITERS_MAY_OVERWRITE, /* one has a position of its own, or none can be seen */
+    CAIRN_WRITERS_READ_PIPE      /* the pipe leads to one of them, as to `tee -a` */
+} cairn_file_writers;
+
+/* Examines the processes that are known to have the file open for writing. */
+cairn_file_writers cairn_consumers_find_writers(int pipe, const char *path);
+
 /* A number that tells this pipe, socket or terminal from all others, on any host and after any
  * boot. It is not 0. One that has a name becomes another one when its oldest reader changes. */
 uint64_t cairn_consumers_identify(int fd);

@@ -170,6 +170,25 @@ static bool write_shown(cairn_destination *d, const void *data, size_t bytes, ui
     return cairn_write_at(d->shown_file, data, bytes, offset, d->shown_path, &d->record_failure) == CAIRN_OK;
 }
 
+static void set_stale(cairn_destination *d, bool is_stale)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (is_stale == d->is_stale) {
+        return;
+    }
+    (void)cairn_rundir_child(path, d->directory, RUNDIR_SHOWN_STALE, 0, NULL);
+    if (is_stale) {
+        int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+        d->is_stale = fd >= 0;
+        cairn_close(&fd);
+    } else {
+        d->is_stale = unlink(path) != 0 && errno != ENOENT;
+    }
+    (void)cairn_sync_directory(d->directory, NULL);
+}
+
 static void flush_shown(cairn_destination *d)
 {
     if (d->owes_flush && d->shown_file >= 0) {
@@ -183,7 +202,8 @@ static void warn_of_record(cairn_destination *d)
 {
     if (d->record_failure.status != CAIRN_OK && !d->has_warned_of_record) {
         d->has_warned_of_record = true;
-        cairn_console_print(d->console, CAIRN_WARNING, "%s; a resumed run may repeat output", d->record_failure.text);
+        cairn_console_print(d->console, CAIRN_WARNING, "%s; a resume may be unable to tell which output was shown",
+                            d->record_failure.text);
     }
 }
 
@@ -428,6 +448,7 @@ static void write_batch(cairn_destination *d)
         d->record_failure.status = CAIRN_OK;
         return;
     }
+    set_stale(d, !is_recorded);
     remove_notices(d, expected); /* the record has taken a while */
 
     int file = -1; /* closing it releases the lock */
@@ -449,6 +470,7 @@ static void write_batch(cairn_destination *d)
         begin_sync(d);
     } else if (sync_text(d) && write_shown(d, d->state.data, d->state.bytes, 0)) {
         cairn_batch_remove(&d->log);
+        set_stale(d, false);
     }
     release(d, &file);
     flush_shown(d);
@@ -527,7 +549,9 @@ static void record_reader(cairn_destination *d, uint32_t rank, cairn_output_read
 {
     const cairn_output_stored_reader stored = cairn_output_store_reader(&reader);
 
-    (void)write_shown(d, &stored, sizeof stored, rank * sizeof stored);
+    if (!write_shown(d, &stored, sizeof stored, rank * sizeof stored)) {
+        set_stale(d, true);
+    }
 }
 
 /* The first record tells the next supervisor if this one is killed before the second. */
@@ -578,6 +602,10 @@ cairn_status cairn_destination_flush(cairn_destination *d, cairn_error *error)
         return CAIRN_OK;
     }
     store_grown_piece(d);
+    if (d->is_stale && !d->is_file) {
+        pack_readers(d);
+        set_stale(d, !cairn_pack_ok(&d->state) || !write_shown(d, d->state.data, d->state.bytes, 0));
+    }
     flush_shown(d);
     if (d->text.bytes > 0) {
         pack_readers(d);
@@ -640,6 +668,7 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
     }
     if (status_of(d, NULL) == CAIRN_OK && d->state.bytes > 0 && store_state(d)) {
         cairn_batch_remove(&d->log);
+        set_stale(d, false);
     }
     cairn_close(&d->shown_file);
     return status_of(d, error);
@@ -738,6 +767,7 @@ static cairn_status load(cairn_destination *d, bool *is_known, cairn_error *erro
 cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
 {
     bool *const is_known = calloc(d->count, sizeof *is_known);
+    char stale[CAIRN_PATH_BYTES];
 
     d->shown_file = d->log.fd = d->reopened = -1;
     d->direct_offset = UINT64_MAX;
@@ -752,6 +782,8 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
     d->log.is_private = d->only_grows;
     (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
     (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);
+    (void)cairn_rundir_child(stale, d->directory, RUNDIR_SHOWN_STALE, 0, NULL);
+    d->is_stale = d->was_stale = access(stale, F_OK) == 0;
     cairn_piece_list_open(&d->pieces, d->directory, d->count);
     cairn_destination_note_size(d);
     d->first_size = cairn_output_fd_size(d->fd);

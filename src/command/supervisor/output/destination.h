@@ -3,7 +3,10 @@
  * A regular file gets its output in batches (batch.h). A thread writes and syncs them, so that the
  * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived:
  * RUNDIR_SHOWN is updated after each write, and a supervisor that is killed in between repeats that
- * write, which makes the run inexact. */
+ * write, which makes the run inexact.
+ *
+ * Output is not held back if its record cannot be written. The record is then marked as *stale*, by an
+ * empty file, for which even a full disk has space. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 #define CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 
@@ -65,7 +68,7 @@ typedef struct cairn_destination {
     cairn_output_plan plan;
     bool has_damaged_source; /* a rank's file is damaged, so nothing is replaced by its contents */
     bool begins_anew;        /* the file lacked all of the earlier output */
-    bool was_changed;        /* by somebody else, so that it is not known what it lacks */
+    bool was_changed;        /* by somebody else, or without a record, so that it is not known what it lacks */
     uint64_t base_size;      /* of the file, without what the console has written to it */
     const char *job_id;      /* if the file is that job's own log (notices.h); or NULL */
     uint64_t first_size;     /* of the file; what precedes it was not written by this supervisor */
@@ -76,6 +79,8 @@ typedef struct cairn_destination {
     uint32_t stored_count; /* of readers in it */
     bool owes_flush;
     bool has_warned_of_record;
+    bool is_stale;                  /* RUNDIR_SHOWN_STALE exists */
+    bool was_stale;                 /* an earlier supervisor has left it */
     double flows_since, noticed_at; /* the ranks have printed all the time between these */
 
     /* While `is_busy`, the thread owns `text` and these. */

@@ -83,7 +83,7 @@ static bool may_repeat_last_lines(cairn_destination *d)
     for (uint32_t rank = 0; rank < d->count; rank++) {
         d->readers[rank].flags &= ~(uint64_t)CAIRN_READER_IS_WRITING;
     }
-    return was_writing || cairn_run_has_lost_supervisor_host(d->console);
+    return was_writing || d->was_stale || cairn_run_has_lost_supervisor_host(d->console);
 }
 
 cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_error *error)
@@ -101,14 +101,18 @@ cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_
     const uint64_t pipe = cairn_consumers_identify(d->fd);
     /* After a failure with nothing to resume, the next attempt shows all its lines anyway. */
     const bool has_earlier =
-        !cairn_destination_is_unused(d) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
+        (d->was_stale || !cairn_destination_is_unused(d)) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
     const earlier_lines lines =
         wish != CAIRN_PIPE_ALL_LINES || !has_earlier || pipe == record.pipe ? ARE_THERE : look_for_earlier_lines(d);
     const cairn_status status =
         lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
 
-    if (status == CAIRN_OK && may_repeat && has_earlier && record.pipe != 0 && lines == ARE_THERE && !isatty(d->fd)) {
-        cairn_destination_record_inexact(d, "may have lines twice that it got just before Cairn itself was killed");
+    if (status == CAIRN_OK && may_repeat && has_earlier && lines == ARE_THERE && !isatty(d->fd)) {
+        if (d->was_stale) {
+            cairn_destination_record_inexact(d, "may have lines twice that it got while DIR could not be written");
+        } else if (record.pipe != 0) {
+            cairn_destination_record_inexact(d, "may have lines twice that it got just before Cairn itself was killed");
+        }
     }
     d->may_lack_earlier = lines == ARE_IN_DOUBT;
     d->repeats_earlier = lines == ARE_MISSING;

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #define PLAN_STEPS_MAX  ((size_t)1 << 22) /* beyond them, the ranks' lines come in any order */
@@ -78,6 +79,35 @@ static bool needs_dropped(const cairn_destination *d)
         }
     }
     return false;
+}
+
+/* A batch job would lose its allocation for the sake of its log, so it gets a finding instead. A
+ * file that cannot be read only seems changed. */
+static cairn_status check_changed(const cairn_destination *d, cairn_error *error)
+{
+    const char *const why =
+        d->was_stale ? "has got lines while DIR could not be written" : "was changed since the run printed to it";
+    char text[100];
+
+    if (!d->was_changed || d->is_forced || (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) != 0) {
+        return CAIRN_OK;
+    }
+    int fd = cairn_output_fd_reopen(d->fd);
+    const bool is_readable = fd >= 0;
+
+    cairn_close(&fd);
+    if (!is_readable && !d->was_stale) {
+        return CAIRN_OK;
+    }
+    if (cairn_scheduler_has_job()) {
+        (void)snprintf(text, sizeof text, "%s, so it may lack or repeat some lines", why);
+        cairn_destination_record_inexact(d, text);
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_CORRUPT,
+                      "the file of %s %s, so Cairn cannot tell which lines it lacks. Resume with > or into another "
+                      "file to get all output, or add --force to append the new lines",
+                      d->name, why);
 }
 
 /* Takes all readers to the beginning. What has differed in a file still does if `kept` pieces stay. */
@@ -178,12 +208,15 @@ static cairn_status continue_file(cairn_destination *d, finding found, bool is_o
     const bool has_all = !found.lacks_later && (found.is_intact || is_appended_to(d)) &&
                          (cairn_destination_flags(d) & CAIRN_READER_DIFFERS_IN_PIPE) == 0;
 
-    d->was_changed = is_appended_to(d) && found.kept > 0 && !found.is_intact;
+    d->was_changed = is_appended_to(d) && (d->was_stale || (found.kept > 0 && !found.is_intact));
     if (d->was_changed && needs_dropped(d)) {
         return cairn_destination_refuse(d, error);
     }
     if (d->was_changed && is_optional) {
         return CAIRN_E_MISMATCH;
+    }
+    if (check_changed(d, error) != CAIRN_OK) {
+        return CAIRN_E_CORRUPT;
     }
     if (found.is_intact) {
         (void)lseek(d->fd, 0, SEEK_END);
@@ -207,8 +240,11 @@ static cairn_status change_file(cairn_destination *d, const char *left, const ch
     if (found.is_intact) {
         (void)lseek(d->fd, 0, SEEK_END);
     }
-    const cairn_status status = keep_pieces(d, found.is_intact || d->was_changed ? found.kept : 0, error);
+    cairn_status status = check_changed(d, error);
 
+    if (status == CAIRN_OK) {
+        status = keep_pieces(d, found.is_intact || d->was_changed ? found.kept : 0, error);
+    }
     if (status == CAIRN_E_CORRUPT) {
         const char *const refused = taken;
         const char *const earlier = left;

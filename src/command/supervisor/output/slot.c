@@ -1,6 +1,7 @@
 #include "command/supervisor/output/slot.h"
 
 #include "command/supervisor/display/bar.h"
+#include "command/supervisor/output/consumers.h"
 #include "command/supervisor/output/exact.h"
 #include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
@@ -206,7 +207,7 @@ static void examine_earlier(const cairn_output_slot *slot)
                             "%s, so lines that differ after a rollback cannot be corrected", damage.text);
     } else if (d->was_changed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
-                            "the file of %s was changed since the run printed to it, and gets only new lines; the "
+                            "the file of %s is not as the run has recorded it, and gets only new lines; the "
                             "exact output is in %s",
                             slot->setup.name, name_ranks(slot, path));
     }
@@ -360,18 +361,20 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
     char exact[CAIRN_PATH_BYTES];
     char text[2 * CAIRN_PATH_BYTES];
     cairn_error failure = {0};
-    const bool may_be_written = has_writer(slot->left_path); /* the pipe may lead to it, as with `| tee -a` */
+    const cairn_file_writers writers = has_writer(slot->left_path)
+                                           ? cairn_consumers_find_writers(slot->setup.fd, slot->left_path)
+                                           : CAIRN_WRITERS_APPEND;
 
     (void)name_ranks(slot, exact);
     cairn_stream_close(slot->stream);
     slot->stream = NULL;
     slot->file = open_left(slot->left_path);
-    if (cairn_output_fd_size(slot->file) != slot->left_size) {
+    if (cairn_output_fd_size(slot->file) != slot->left_size || writers == CAIRN_WRITERS_READ_PIPE) {
         tell(slot, slot->left_path, false);
-    } else if (may_be_written) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING,
-                            NOT_CONTINUED ", because another process may be writing it; the output is in %s",
-                            slot->left_path, slot->setup.name, exact);
+    } else if (writers == CAIRN_WRITERS_MAY_OVERWRITE) {
+        (void)snprintf(text, sizeof text, NOT_CONTINUED ", because another process may be writing it", slot->left_path,
+                       slot->setup.name);
+        report_incomplete(slot, has_ended, exact, text);
     } else if (has_damaged_source || !open_on(slot, slot->file)) {
         (void)snprintf(text, sizeof text, NOT_CONTINUED, slot->left_path, slot->setup.name);
         report_incomplete(slot, has_ended, exact, text);

@@ -102,22 +102,40 @@ expect_file rest "a pipe" 'line 5'
 expect_file second "the remembered file" 'line '{1..5}
 expect_file first "the file that was left" 'line '{1,2}
 
-echo "- a file that another process may be writing is left to it, with a warning if it has not grown"
-for reader in 'tee -a log' 'cat 3>>log'; do
+stop_after_one() {
     fresh
-    write_program lines <<<'echo one; gate go; echo two'
+    write_program lines <<<'echo zero; echo one; gate go; echo two'
     start "--dir $dir ./lines >log"
     await_text "$work/log" one
     stop_by USR2
     touch "$room/state/go"
-    start "resume $dir | $reader >/dev/null"
-    finish
-    if [[ $reader == tee* ]]; then
-        expect_file log "$reader" one two
-    else
-        expect_text "$err" 'warning: .*log, where standard output went before, is not continued' "$reader"
-    fi
+}
+
+echo "- a file is left to a reader of the pipe that writes it, and continued beside one that appends"
+stop_after_one
+start "resume $dir | tee -a log >/dev/null"
+finish
+expect_file log "tee -a" zero one two
+for holder in '>>0' '<>88'; do
+    stop_after_one
+    "${as_user[@]}" bash -c "exec 3${holder:0:2}log; \"\$0\" resume $dir 3>&- | cat 3>&-; exit \${PIPESTATUS[0]}" \
+        "$cairn" >/dev/null 2>"$err" </dev/null
+    code=$?
+    expect_code "${holder:2}" "a file that is open with ${holder:0:2}"
+    [ "$code" -ne 0 ] || expect_file log "a file that another process appends to" zero one two
 done
+
+echo "- an edited file is not continued unasked"
+stop_after_one
+sed -i 1d "$work/log" && give "$work/log"
+start "--dir $dir ./lines >>log"
+finish
+expect_code 66 "an edited file"
+expect_file log "an edited file" one
+start "--dir $dir ./lines >log"
+finish
+expect_code 0 "an edited file that is written anew"
+expect_file log "an edited file that is written anew" zero one two
 
 # The result says whether $room/state/tries/1 exists, which the test makes.
 changing='echo start; echo "result $(ls '$room'/state/tries/1 2>/dev/null | wc -l)"; echo aside >&2; gate go; echo end'
