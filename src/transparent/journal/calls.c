@@ -296,7 +296,7 @@ static void open_for_writing(jn_request *request, const jn_given_path *path, uin
     if (!jn_find_location(request, path, &location)) {
         request->is_unresolved &= may_change || request->failure != 0;
         if ((flags & O_CREAT) != 0) {
-            jn_warn_of_lost_directory(request, path->directory, path->address);
+            jn_review_lost_directory(request, path->directory, path->address);
         }
         return;
     }
@@ -341,6 +341,9 @@ static void change_name(jn_request *request, jn_operation_kind kind, const jn_gi
     JN_SCOPED_LOCATION(location);
 
     if (!jn_find_location(request, path, &location)) {
+        if (kind == JN_OP_MKNOD || kind == JN_OP_SYMLINK || kind == JN_OP_MKDIR) {
+            jn_review_lost_directory(request, path->directory, path->address);
+        }
         return;
     }
     const jn_effect effect = effect_of(kind, &location.state);
@@ -467,7 +470,7 @@ static void rename_or_link(jn_request *request, const jn_operation *operation)
         return;
     }
     if (!jn_find_location(request, &operation->new_path, &to)) {
-        jn_warn_of_lost_directory(request, operation->new_path.directory, operation->new_path.address);
+        jn_review_lost_directory(request, operation->new_path.directory, operation->new_path.address);
         return;
     }
     const jn_intent intent = links ? intent_to_link(&from, &to) : intent_to_rename(&from, &to, operation->flags);

@@ -91,7 +91,7 @@ void jn_mkdir_location(jn_request *request, const jn_location *location)
         return;
     }
     if (S_ISDIR(location->state.mode) && location->path != NULL) {
-        jn_announce_use(request->journal, location->path);
+        jn_announce_use(request->journal, location);
     }
     jn_create_location(request, location, (jn_creation){.type = S_IFDIR});
 }

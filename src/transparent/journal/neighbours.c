@@ -93,12 +93,41 @@ static bool has_other_writer(void *owner, const char *path)
     return is_used;
 }
 
+static const char *removal_link(char link[static CAIRN_PATH_BYTES], const char *dir, uint64_t key)
+{
+    char removed[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(removed, dir, RUNDIR_REMOVED, NULL);
+    (void)cairn_path_format(link, NULL, "%s/%016" PRIx64, removed, key);
+    return link;
+}
+
+/* The link's time says when the directory was last removed. */
+static void note_removed_directory(void *owner, const char *path)
+{
+    cairn_journal *journal = owner;
+    jn_neighbours *neighbours = &journal->neighbours;
+    char link[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    if (neighbours->dir[0] == '\0' || neighbours->removals >= LINKS_MAX || jn_is_cache(path)) {
+        return;
+    }
+    (void)removal_link(link, neighbours->dir, key_of(journal, path, NEEDS_NODE));
+    if (neighbours->removals++ == 0) {
+        (void)mkdir(cairn_path_parent(parent, link), 0700);
+    }
+    (void)unlink(link);
+    (void)!symlink("removed", link);
+}
+
 void jn_neighbours_open(cairn_journal *journal)
 {
     jn_neighbours *neighbours = &journal->neighbours;
     char parent[CAIRN_PATH_BYTES];
 
     journal->disk.has_other_writer = has_other_writer;
+    journal->disk.note_removed_directory = note_removed_directory;
     journal->disk.owner = journal;
     if (dir_of_run(journal) == NULL || realpath(dir_of_run(journal), neighbours->dir) == NULL) {
         neighbours->dir[0] = '\0';
@@ -241,12 +270,22 @@ static bool is_announced(cairn_journal *journal, uint64_t key)
 /* ---------------------------------------------------------------- directories of other jobs
  *
  * Outside an array a `mkdir -p` leaves no trace, so the rollback of the job that has made the
- * directory removes it while it is empty. Only the job that then misses it can tell the user. */
+ * directory removes it while it is empty. That job leaves a link in its RUNDIR_REMOVED. The job that
+ * then misses the directory looks for the link in the DIRs beside its own, and makes the directory
+ * again. Without a link, the removal may be one that an undisturbed run would see too. */
 
-void jn_announce_use(cairn_journal *journal, const char *path)
+/* The second half of a key in `found`. */
+enum { FOUND_TIME, FOUND_MODE };
+
+void jn_announce_use(cairn_journal *journal, const jn_location *location)
 {
-    announce(journal, path, NEEDS_NODE);
-    (void)jn_table_set(&journal->neighbours.found, key_of(journal, path, NEEDS_NODE), 0, 1);
+    jn_table *found = &journal->neighbours.found;
+    const uint64_t key = key_of(journal, location->path, NEEDS_NODE);
+
+    announce(journal, location->path, NEEDS_NODE);
+    if (jn_table_set(found, key, FOUND_MODE, location->state.mode)) {
+        (void)jn_table_set(found, key, FOUND_TIME, (uint32_t)(cairn_wall_ms() / 1000));
+    }
 }
 
 /* Returns whether the program has relied on the directory so far. */
@@ -254,7 +293,8 @@ static bool forget_directory(cairn_journal *journal, const char *path)
 {
     const uint64_t key = key_of(journal, path, NEEDS_NODE);
 
-    return jn_table_get(&journal->neighbours.found, key, 0) != 0 && jn_table_set(&journal->neighbours.found, key, 0, 0);
+    return jn_table_get(&journal->neighbours.found, key, FOUND_TIME) != 0 &&
+           jn_table_set(&journal->neighbours.found, key, FOUND_TIME, 0);
 }
 
 void jn_end_use(cairn_journal *journal, const jn_location *location)
@@ -262,6 +302,45 @@ void jn_end_use(cairn_journal *journal, const jn_location *location)
     if (S_ISDIR(location->state.mode) && location->path != NULL) {
         (void)forget_directory(journal, location->path);
     }
+}
+
+static bool was_removed_by_other_run(const jn_neighbours *neighbours, uint64_t key, int64_t since)
+{
+    char runs[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    char link[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)cairn_path_parent(runs, neighbours->dir);
+    if (neighbours->links[0] != '\0') { /* the tasks of its own array remove nothing that it needs */
+        (void)cairn_path_parent(runs, runs);
+    }
+    CAIRN_DIR_EACH(entry, runs) {
+        if (strcmp(cairn_path_join(dir, runs, entry.name), neighbours->dir) != 0 &&
+            lstat(removal_link(link, dir, key), &about) == 0 && about.st_uid == geteuid() &&
+            about.st_mtime >= since - SLACK_SECONDS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The directory is no more this job's than it was before, so it gets no entry. */
+static bool make_again(cairn_journal *journal, const char *path)
+{
+    const jn_neighbours *neighbours = &journal->neighbours;
+    const uint64_t key = key_of(journal, path, NEEDS_NODE);
+    const uint32_t since = jn_table_get(&neighbours->found, key, FOUND_TIME);
+    const mode_t mode = jn_table_get(&neighbours->found, key, FOUND_MODE) & ALLPERMS;
+
+    if (since == 0 || neighbours->dir[0] == '\0' || !was_removed_by_other_run(neighbours, key, since)) {
+        return false;
+    }
+    if (mkdir(path, mode) != 0) {
+        return errno == EEXIST;
+    }
+    (void)chmod(path, mode);
+    return true;
 }
 
 static void warn_if_relied_on(cairn_journal *journal, const char *path)
@@ -288,7 +367,7 @@ static void warn_if_relied_on(cairn_journal *journal, const char *path)
 
 /* `address` is that of the path in the program's memory. The path is shortened name by name, until
  * the first missing directory is its last name. */
-void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address)
+void jn_review_lost_directory(jn_request *request, int directory, uint64_t address)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
@@ -303,7 +382,11 @@ void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t addr
 
         *slash = '\0';
         failure = jn_resolve(&journal->disk, thread, directory, text, true, &location);
-        if (failure == 0 && location.state.mode == 0 && location.path != NULL) {
+        const bool is_missing = failure == 0 && location.state.mode == 0 && location.path != NULL;
+
+        if (is_missing && make_again(journal, location.path)) {
+            request->failure = ESTALE;
+        } else if (is_missing) {
             warn_if_relied_on(journal, location.path);
         }
         jn_location_free(&location);

@@ -144,7 +144,8 @@ typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
     jn_table announced, used;     /* digests of paths that this task, and other jobs, need */
-    jn_table found;               /* digests of the directories that a `mkdir` has found existing */
+    jn_table found;               /* the directories that a `mkdir` has found existing, by their digests */
+    uint32_t removals;            /* of directories, which it has recorded for other jobs */
     bool has_listed;              /* `used` has been filled from /proc */
     int64_t submitted;            /* when the array was submitted, in seconds */
 } jn_neighbours;
@@ -338,11 +339,12 @@ void jn_give_up_restarts(cairn_journal *journal);
 void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a directory that another job may have made. */
-void jn_announce_use(cairn_journal *journal, const char *path);
+void jn_announce_use(cairn_journal *journal, const jn_location *location);
 /* It removes or renames what is at this location. */
 void jn_end_use(cairn_journal *journal, const jn_location *location);
-/* It cannot create a file at this path. Warns if that is because such a directory is gone. */
-void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address);
+/* It cannot create a file at this path. If such a directory is gone, this makes it again and has the
+ * call decoded anew, or else warns. */
+void jn_review_lost_directory(jn_request *request, int directory, uint64_t address);
 /* It opens an existing file for writing, with these flags. */
 void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags);
 /* The check of an undo asks these three. jn_neighbours_forget then drops what they have read. */

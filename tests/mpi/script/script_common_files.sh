@@ -421,8 +421,9 @@ beside "$cairn" run --dir "$dir-2" --script -- bash -c \
 roll_back "${script[@]}"
 pass held
 wait "$neighbour"
-expect_text "$room/beside" 'warning: .*cannot create a file in .*/results, which has been removed' "$what"
-expect_no_text "$room/beside" 'warning: .*/own,' "$what"
+[ -e "$work/results/file" ] || show=$room/beside fail "$what: the other job has lost its directory"
+[ ! -e "$work/own" ] || fail "$what: a directory that the other job has removed is back"
+expect_no_text "$room/beside" 'warning: .*cannot create' "$what"
 let_finish
 
 begin_case "two ranks"

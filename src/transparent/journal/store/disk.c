@@ -635,7 +635,13 @@ static int remove_file(void *context, const char *path)
         return failure;
     }
     (void)list(context, path, NULL, NULL); /* removes the litter */
-    return result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
+    const jn_disk *disk = context;
+    const int result = result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
+
+    if (result == 0 && disk->note_removed_directory != NULL) {
+        disk->note_removed_directory(disk->owner, path);
+    }
+    return result;
 }
 
 /* If a rename is refused, this makes a link and a removal. BeeGFS moves no open file to another

@@ -34,6 +34,8 @@ typedef struct jn_disk {
     char run_journal[CAIRN_PATH_BYTES]; /* for rundir/disks.h; "": no disk is recorded */
     /* Whether another job has a file open for writing now. If this is NULL, that is assumed. */
     bool (*has_other_writer)(void *owner, const char *path);
+    /* Is told of each directory that `remove` has removed. May be NULL. */
+    void (*note_removed_directory)(void *owner, const char *path);
     void *owner;
     /* `look` and `list` omit the files of this list that have an inode (undo/lingering.c). */
     const struct jn_ahead *unseen;
