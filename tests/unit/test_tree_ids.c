@@ -110,6 +110,17 @@ static void without_mounts(void)
     bed_restore(&bed);
     CU_ASSERT(strstr(bed.warnings, "tail may make system calls") != NULL);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+
+    bed_start(&bed, CAIRN_ARGV("sh", "-c",
+                               "install image_subject go; echo runtime.goexit >>go; exec ./go like_go_with_child"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    cairn_tree *other = NULL;
+
+    CU_ASSERT(bed_is(&bed, cairn_tree_restore(&other, &bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
+                     CAIRN_E_MISMATCH, "would not find its child"));
+    cairn_tree_free(other);
+    bed_free(&bed);
 }
 
 static void a_host_without_namespaces(void)

@@ -379,8 +379,9 @@ cairn_status begin_program(companion *c)
     c->incarnation = cairn_incarnation(c->process);
     cairn_exit_call(c->process);
 
-    cairn_descriptors_force(c->snapshot > 0 && is_forced(c));
-    cairn_streams_rewind_terminal(c->streams, c->saved.position.attempt, c->debugging.is_on || is_forced(c));
+    c->is_forced = is_forced(c);
+    cairn_descriptors_force(c->snapshot > 0 && c->is_forced);
+    cairn_streams_rewind_terminal(c->streams, c->saved.position.attempt, c->debugging.is_on || c->is_forced);
     cairn_outputs_begin(c->outputs, c->saved.position.attempt);
     cairn_status status = check_and_roll_back(c, &own, &worst);
 

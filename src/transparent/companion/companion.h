@@ -151,6 +151,7 @@ typedef struct companion {
     uint32_t incarnation;              /* in which the program was last started or restored */
     bool has_run;                      /* a program was started or restored here */
     bool is_replacement;               /* it has taken over a rank, and not yet restored its program */
+    bool is_forced;                    /* this start has --force */
     bool has_signal_filter;            /* the batch system's signals reach every process of the job */
     bool has_own_restart;              /* the run has --own-restart, and needs no snapshots */
     bool is_script;                    /* the program is a job script (script.h) */

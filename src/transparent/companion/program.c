@@ -118,6 +118,7 @@ static cairn_tree_options options_of(companion *c)
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
+                                .is_forced = c->is_forced,
                                 .id_position = id_position(c),
                                 .ignores_cpu_features = cairn_config_flag(CONFIG_IGNORE_CPU_FEATURES),
                                 .note_unfit = note_unfit,

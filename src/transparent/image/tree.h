@@ -89,6 +89,7 @@ typedef struct cairn_tree_options {
     /* These are for a restore. */
     const int *gone_status; /* the program's wait status if it was gone at the capture, or NULL */
     bool translates_ids;    /* it gets no PID namespace, even if the host allows one */
+    bool is_forced;         /* the user accepts what the program may notice of translated ids */
     /* From 0 to 1: where new ids begin in that namespace. Trees of one host should differ in it,
      * because programs name their temporary files by their ids. */
     double id_position;

@@ -370,15 +370,32 @@ static void case_like_go(void)
     gate();
 }
 
+static void case_like_go_with_child(void)
+{
+    if (fork() == 0) {
+        (void)pause();
+    }
+    case_like_go();
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"library", case_library},         {"owners", case_owners}, {"file", case_attributes_of_a_file},
-                 {"cut_in_exec", case_cut_in_exec}, {"raw", case_raw},       {"sessions", case_sessions},
-                 {"own_deaths", case_own_deaths},   {"daemon", case_daemon}, {"container", case_container},
-                 {"traced", case_traced},           {"gate", gate},          {"like_go", case_like_go}};
+    } cases[] = {{"library", case_library},
+                 {"owners", case_owners},
+                 {"file", case_attributes_of_a_file},
+                 {"cut_in_exec", case_cut_in_exec},
+                 {"raw", case_raw},
+                 {"sessions", case_sessions},
+                 {"own_deaths", case_own_deaths},
+                 {"daemon", case_daemon},
+                 {"container", case_container},
+                 {"traced", case_traced},
+                 {"gate", gate},
+                 {"like_go", case_like_go},
+                 {"like_go_with_child", case_like_go_with_child}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -106,22 +106,27 @@ void cairn_restore_executable(cairn_image_restore *restore, size_t index)
     cairn_close(&executable);
 }
 
-/* Programs in Rust, such as Ubuntu's coreutils, make raw system calls through this crate. */
-static bool has_rustix(const char *executable)
+/* Searches the first `limit` bytes of an executable. */
+static bool has_text(const char *executable, const char *text, uint64_t limit)
 {
-    static const char name[] = "rustix";
-    const size_t length = sizeof name - 1;
+    const size_t length = strlen(text);
     char piece[1 << 16];
     int fd = open(executable, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
     ssize_t bytes = sizeof piece;
     bool is_found = false;
 
-    for (uint64_t at = 0; at < SEARCHED_BYTES && bytes == sizeof piece && !is_found; at += sizeof piece - length) {
+    for (uint64_t at = 0; at < limit && bytes == sizeof piece && !is_found; at += sizeof piece - length) {
         bytes = cairn_pread_all(fd, piece, sizeof piece, at);
-        is_found = bytes > 0 && memmem(piece, (size_t)bytes, name, length) != NULL;
+        is_found = bytes > 0 && memmem(piece, (size_t)bytes, text, length) != NULL;
     }
     cairn_close(&fd);
     return is_found;
+}
+
+/* Programs in Rust, such as Ubuntu's coreutils, make raw system calls through this crate. */
+static bool has_rustix(const char *executable)
+{
+    return has_text(executable, "rustix", SEARCHED_BYTES);
 }
 
 /* Whether a process is likely to bypass the shared C library. Go is known by its handler for SIGURG,
@@ -215,6 +220,60 @@ void cairn_restore_confirm_bare(cairn_image_restore *restore)
     } else if (!has_own_clocks(restore->processes[0].pid)) {
         batch->status = refuse_bare(restore, "cannot create a time namespace", batch->error);
     }
+}
+
+static size_t count_children(const cairn_image_restore *restore, size_t index)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        count += restore->image.processes[i].parent == index;
+    }
+    return count;
+}
+
+static size_t count_pidfds(pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    size_t count = 0;
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
+        char target[32] = "";
+
+        (void)!readlink(cairn_proc_path(path, pid, "fd/%s", entry.name), target, sizeof target - 1);
+        count += strcmp(target, "anon_inode:[pidfd]") == 0;
+    }
+    return count;
+}
+
+/* Go waits for a child by a raw system call: with its id, or since Go 1.23 with a pidfd. */
+static bool would_lose_child(const cairn_image_restore *restore, size_t index)
+{
+    const pid_t pid = restore->processes[index].pid;
+
+    return cairn_proc_catches(pid, SIGURG) && count_children(restore, index) > count_pidfds(pid) &&
+           has_text(restore->origin.processes[index].executable, "runtime.goexit", UINT64_MAX);
+}
+
+cairn_status cairn_restore_check_parents(const cairn_image_restore *restore, cairn_error *error)
+{
+    char text[CAUSE_BYTES];
+
+    if (restore->origin.processes == NULL || restore->tree->control->namespace.is_active ||
+        restore->options->is_forced) {
+        return CAIRN_OK;
+    }
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        if (would_lose_child(restore, i)) {
+            return cairn_fail(error, CAIRN_E_MISMATCH,
+                              "%.64s is written in Go, and would not find its child without its old process ids (%s). "
+                              "Resume it where it gets a PID namespace, or add --force",
+                              cairn_path_base(restore->origin.processes[i].executable),
+                              restore->options->translates_ids ? "CAIRN_PID_NAMESPACE is 0"
+                                                               : explain_translation(restore, text));
+        }
+    }
+    return CAIRN_OK;
 }
 
 /* Each is named as ps does, since all of Rust's coreutils may be one executable. */

@@ -136,6 +136,8 @@ void cairn_restore_request_namespace(cairn_image_restore *restore);
  * the loaders have not got them after all. */
 cairn_status cairn_restore_check_bare(const cairn_image_restore *restore, cairn_error *error);
 void cairn_restore_confirm_bare(cairn_image_restore *restore);
+/* Once the agents run: refuses a process that needs the old id of a child, and cannot have it. */
+cairn_status cairn_restore_check_parents(const cairn_image_restore *restore, cairn_error *error);
 /* Returns an id that nothing of the image has, and that it has not returned before. */
 int32_t cairn_restore_spare_id(cairn_image_restore *restore);
 /* Starts the keeper, and makes a loader for each process, with its parent, session and group. */

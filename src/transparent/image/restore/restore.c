@@ -413,8 +413,11 @@ static cairn_status create_processes(cairn_image_restore *restore, cairn_error *
     if (restore->batch.status != CAIRN_OK) {
         return restore->batch.status;
     }
-    const cairn_status status = await_agents(restore, error);
+    cairn_status status = await_agents(restore, error);
 
+    if (status == CAIRN_OK) {
+        status = cairn_restore_check_parents(restore, error);
+    }
     return status == CAIRN_OK ? cairn_ipc_finish(restore, error) : status;
 }
 
