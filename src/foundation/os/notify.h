@@ -14,7 +14,8 @@
 typedef enum cairn_notify_level {
     /* What Cairn does. The log of a job script omits it. */
     CAIRN_NOTE,
-    /* Results may be wrong, or work may be lost. The user always sees it. */
+    /* Work may be lost, or something needs the user's attention. The user always sees it. A warning
+     * is not enough if the result can differ: refuse, or record a finding (rundir/inexact.h). */
     CAIRN_WARNING,
     /* Why a launch or the run ends. Report it before another rank can learn of the failure: the
      * call returns once the launcher has read the line, so ending the job does not lose it. */
