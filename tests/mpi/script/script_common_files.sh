@@ -143,6 +143,29 @@ roll_back "${script[@]}"
 let_finish
 [ ! -s "$work/seen" ] || show="$work/seen" fail "$what: the job has found its files"
 
+begin_case "files of a cache that another program has replaced"
+export replaces='for name; do echo "$0" >$name.$0 && mv $name.$0 $name; done'
+write_job <<'EOF'
+gate begin
+mkdir -p .cache/made
+sh -c "$replaces" job .cache/old .cache/new .cache/made/new .git/index
+echo text >>result
+gate end
+EOF
+in_work 'mkdir .cache .git && echo first | tee .cache/old >.git/index'
+run_and_kill "${script[@]}"
+in_work 'sh -c "$replaces" other .cache/old .cache/new .cache/made/new .git/index'
+resume
+expect_code 66 "$what: a repository is no cache"
+expect_text "$err" '.git/index was created or replaced by something other' "$what"
+in_work 'rm .git/index'
+roll_back "${script[@]}"
+expect_lines <(in_work 'cat .cache/old .cache/new .cache/made/new') "$what" other other other
+kill_job
+roll_back "${script[@]}"
+let_finish
+expect_lines "$work/result" "$what" text
+
 begin_case "a file that the snapshot needs, and one that is not made again"
 write_job <<'EOF'
 echo $(($(cat count) + 1)) >count

@@ -182,7 +182,8 @@ static bool has_copy(void *context, const char *path)
         return true;
     }
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
-           is_dispensable(context, path) || is_renewed_directory(context, path) || is_pristine(context, path);
+           is_dispensable(context, path) || is_renewed_directory(context, path) || is_pristine(context, path) ||
+           jn_is_ceded(context, path);
 }
 
 /* Whether the file at this path may be the run's, although nothing records that the run has made
@@ -230,7 +231,7 @@ static bool is_superseded(void *context, const char *path)
     if (is_pristine(u, path) && jn_look(path, &state) == 0 && !S_ISDIR(state.mode)) {
         return true;
     }
-    if (jn_scratch_is_restored(u->journal, path)) {
+    if (jn_scratch_is_restored(u->journal, path) || jn_is_ceded(u, path)) {
         return true;
     }
     if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
@@ -636,12 +637,12 @@ static cairn_status check(jn_undo *u)
 
 /* The other parts of a job script run meanwhile, and may change a file that this part has open.
  * They leave a note that explains such a change (claims/sharing.h), so a refused check is repeated
- * as long as new notes appear. */
+ * as long as new notes appear. It is also repeated without the names that were ceded. */
 cairn_status jn_check_undo(jn_undo *u)
 {
     cairn_status status = check(u);
 
-    while (status == CAIRN_E_MISMATCH && jn_sharing_has_news(u->journal->sharing)) {
+    while (status == CAIRN_E_MISMATCH && (jn_sharing_has_news(u->journal->sharing) || jn_cede_caches(u))) {
         jn_plan_free(&u->plan);
         jn_free_sources(&u->sources);
         *u->error = (cairn_error){0};
@@ -656,5 +657,6 @@ void jn_free_undo(jn_undo *u)
     jn_free_sources(&u->sources);
     jn_ahead_free(&u->lingering);
     free(u->mapped.cells);
+    free(u->ceded.cells);
     free(u->grown.cells);
 }
