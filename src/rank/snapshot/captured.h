@@ -68,6 +68,9 @@ typedef struct cairn_capturer {
      * any thread, before the attempt ends. Both may be NULL. */
     const cairn_error *(*cause)(void *context);
     void (*refused)(void *context, const cairn_refusal *refusal);
+    /* On the coordinator, in any thread: this attempt could not be written, and the one before has
+     * failed too. `newest` is the newest committed snapshot, or 0. May be NULL. */
+    void (*keeps_failing)(void *context, uint64_t attempt, uint64_t newest);
 } cairn_capturer;
 
 /* `capturer` is kept, and is used until cairn_finalize returns. Such snapshots restore only on the

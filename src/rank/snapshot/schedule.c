@@ -128,6 +128,13 @@ static double next_in_dir(cairn_process *p, bool is_committed, double now)
                         : cairn_pace_retry(p, now, now - fmax(own->attempt_began, own->recorded_at));
 }
 
+static void tell_of_failures(const checkpoint *own, uint64_t attempt)
+{
+    if (own->captured != NULL && own->captured->hooks->keeps_failing != NULL) {
+        own->captured->hooks->keeps_failing(own->captured->context, attempt, own->stats.last);
+    }
+}
+
 void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_t attempt)
 {
     checkpoint *own = p->checkpoint;
@@ -161,6 +168,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     }
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
+    if (own->failures > 1 && shared && refused.kind == REFUSAL_NONE) {
+        tell_of_failures(own, attempt);
+    }
     if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {
         cairn_notify(CAIRN_NOTE, "snapshot %llu was not %s: the next one will be written to DIR",
                      (unsigned long long)attempt,

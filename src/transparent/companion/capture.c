@@ -419,7 +419,8 @@ cairn_status capture_protect(companion *c)
                                       .estimate = estimate,
                                       .measure = measure,
                                       .cause = obstacle,
-                                      .refused = obstacles_add};
+                                      .refused = obstacles_add,
+                                      .keeps_failing = obstacles_add_failure};
     const cairn_status status = protect_small_states(c);
 
     capturer.prepare = hook_is_on() ? hook_prepare : NULL;

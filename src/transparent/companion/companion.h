@@ -252,8 +252,9 @@ bool obstacles_take_warning(companion *c, companion_warning *oldest);
 void obstacles_flush_warning(companion *c);
 /* The rest is for rank 0. */
 void obstacles_add_warning(companion *c, const companion_warning *warning);
-/* For cairn_capturer.refused. */
+/* For cairn_capturer.refused and keeps_failing. */
 void obstacles_add(void *context, const cairn_refusal *found);
+void obstacles_add_failure(void *context, uint64_t attempt, uint64_t newest);
 /* Reports that snapshots are taken again, if so. */
 void obstacles_review(companion *c);
 

@@ -5,8 +5,9 @@
  *
  * Rank 0 also marks the journal, so that a rollback does not take back what the job finishes
  * meanwhile (journal/unsaved.h). An obstacle gets that mark if the looks have confirmed it, if
- * attempts have failed for a while, or if it defeats the last snapshot of a stop. The next commit
- * removes the mark. So does the end of an obstacle that has cost no snapshot. */
+ * attempts have failed for a while, or if it defeats the last snapshot of a stop. Snapshots that
+ * fail twice in a row, as on a full disk, get it too. The next commit removes the mark. So does the
+ * end of an obstacle that has cost no snapshot. */
 #include "transparent/companion/look.h"
 
 #include "foundation/base/array.h"
@@ -220,6 +221,24 @@ void obstacles_add(void *context, const cairn_refusal *found)
         log->is_reported = true;
         log->is_reported_as_lasting = is_lasting;
         log->was_ever_reported = log->was_ever_reported || is_lasting;
+    }
+}
+
+/* Each failure has had a message with its cause. */
+void obstacles_add_failure(void *context, uint64_t attempt, uint64_t newest)
+{
+    companion *const c = context;
+    obstacle_log *const log = &c->obstacles;
+
+    note_commit(c, newest);
+    log->since = log->since > 0 ? log->since : cairn_monotonic();
+    log->attempt = attempt;
+    log->has_cost_snapshot = true;
+    mark_journal(c, newest);
+    if (!log->is_reported) {
+        cairn_notify(CAIRN_WARNING, "snapshots keep failing. Until one succeeds, a failure ends the run if a rollback "
+                                    "would take back a file that the job has finished" CAIRN_OBSTACLE_ADVICE);
+        log->is_reported = true;
     }
 }
 

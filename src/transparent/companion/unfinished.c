@@ -89,6 +89,18 @@ static void update_list(unfinished *files, const companion *c, const cairn_strin
     files->listed = next;
 }
 
+static bool has_failed_since_commit(unfinished *files, const companion *c)
+{
+    cairn_snapshot_stats stats;
+
+    cairn_snapshot_get_stats(c->process, &stats);
+    if (stats.committed != files->committed) {
+        files->committed = stats.committed;
+        files->failed = stats.failed;
+    }
+    return stats.failed > files->failed;
+}
+
 void unfinished_review(unfinished *files, const companion *c, bool has_obstacle)
 {
     const double start = cairn_monotonic();
@@ -99,7 +111,7 @@ void unfinished_review(unfinished *files, const companion *c, bool has_obstacle)
     if (start < files->next_at || !(is_running || has_ended)) {
         return;
     }
-    if (is_running && has_obstacle) {
+    if (is_running && (has_failed_since_commit(files, c) || has_obstacle)) {
         now = sample(c->program.tree);
         files->next_at = start + (GAP_FACTOR * (cairn_monotonic() - start));
     }

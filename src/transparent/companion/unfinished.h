@@ -11,9 +11,10 @@ typedef struct unfinished {
     cairn_strings listed; /* in the journal */
     cairn_strings seen;   /* by the last sample */
     double next_at;
+    uint64_t committed, failed; /* the numbers of such attempts, at the last commit */
 } unfinished;
 
-/* Call it a few times a second. */
+/* Call it a few times a second. A snapshot that has failed is an obstacle of every rank. */
 void unfinished_review(unfinished *files, const companion *c, bool has_obstacle);
 /* Before a program that cannot be saved is ended by a stop: lists what it has open at this moment. */
 void unfinished_settle(unfinished *files, companion *c);

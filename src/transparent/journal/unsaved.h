@@ -5,8 +5,8 @@
  * restart files that the program has written for itself. So the journal's owner marks that time, and
  * an undo across the mark is refused if it would remove or revert a finished file (undo/unsaved.c).
  *
- * A file is finished unless a rank has listed it as unfinished. So a list that is missing can cause
- * a refusal, but no loss. A complete undo removes the mark and the lists. */
+ * A file is finished unless a rank has listed it as unfinished, and it has only grown. So a missing
+ * list can cause a refusal, but no loss. A complete undo removes the mark and the lists. */
 #ifndef CAIRN_JOURNAL_UNSAVED_H
 #define CAIRN_JOURNAL_UNSAVED_H
 

@@ -20,6 +20,10 @@ for word; do
     saves) date +%s%N >>epoch ;;
     edits) echo today >notes ;;
     logs) exec 8>>log && echo line >&8 ;;
+    prints) exec 7>notes && echo first >&7 && echo second >&7 ;;
+    rewrites) python3 -c 'import os; os.write(8, b"1"); os.pwrite(8, b"2", 0)' ;;
+    opens) exec 8>log ;;
+    writes) date +%s%N >epoch && sleep 0.05 && md5sum epoch ;;
     closes) pass close && exec 8>&- ;;
     releases) pass release && exec 9<&- ;;
     esac
@@ -89,7 +93,17 @@ expect_code 85 "$what"
 run_cairn resume "$dir"
 expect_refusal epoch
 
-begin_unsaved "a log is not finished" --script -- "$train" logs
+begin_unsaved "a file that has been read" --script -- "$train" writes
+kill_program 0 && let_pass end && finish
+expect_refusal epoch
+
+begin_unsaved "an open file that is overwritten is no log" --script -- "$train" opens rewrites
+await "the list of open files" has_unfinished
+await_text "$work/log" 2 && cp -a "$work/log" "$room/before"
+kill_program 0 && let_pass end && finish
+expect_refusal log
+
+begin_unsaved "a log is not finished" --script -- "$train" prints logs
 await "the list of open files" has_unfinished
 life=$(next_life)
 kill_program 0 && await_step 0 "$life"
@@ -120,5 +134,22 @@ let_pass release
 await "the end of the obstacle" has_no_obstacle
 kill_job
 run_transparent "${line[@]}"
+expect_refusal epoch
+
+what="snapshots that keep failing"
+echo "- $what"
+fresh
+rm -f "$room"/gate-*
+begin_transparent --script --interval 1h -- env device=/dev/null "$train" logs saves
+await "the job's file" test -s "$work/epoch"
+mkdir -p "$dir/snapshots" && chmod a-w "$dir/snapshots"
+"${as_user[@]}" "$cairn" snapshot "$dir" 2>/dev/null
+! has_lasting_obstacle || fail "$what: one failure counts"
+"${as_user[@]}" "$cairn" snapshot "$dir" 2>/dev/null
+await_text "$err" 'keep failing.*--own-restart'
+await "the list of open files" has_unfinished
+chmod u+w "$dir/snapshots"
+rm -rf "$room/before" && cp -a "$work" "$room/before"
+kill_program 0 && let_pass end && finish
 expect_refusal epoch
 report

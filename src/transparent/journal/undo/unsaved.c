@@ -11,11 +11,13 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/input_files/places.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,6 +32,16 @@
 
 /* ---------------------------------------------------------------- the mark and the lists */
 
+/* A disk that has no block left still takes an empty file. */
+static bool mark_without_number(const cairn_journal *journal, const char *path)
+{
+    int fd = cairn_fs_create(path, O_WRONLY | O_TRUNC, CAIRN_FILE_MODE);
+    const bool is_made = fd >= 0;
+
+    cairn_close(&fd);
+    return is_made && cairn_sync_directory(journal->directory, &(cairn_error){0}) == CAIRN_OK;
+}
+
 bool cairn_journal_mark_unsaved(const cairn_journal *journal, uint64_t snapshot)
 {
     char path[CAIRN_PATH_BYTES];
@@ -37,7 +49,7 @@ bool cairn_journal_mark_unsaved(const cairn_journal *journal, uint64_t snapshot)
 
     (void)snprintf(text, sizeof text, "%" PRIu64 "\n", snapshot);
     (void)cairn_path_join(path, journal->directory, MARK_NAME);
-    return cairn_replace_file(path, text, strlen(text), NULL) == CAIRN_OK;
+    return cairn_replace_file(path, text, strlen(text), NULL) == CAIRN_OK || mark_without_number(journal, path);
 }
 
 void cairn_journal_unmark_unsaved(const cairn_journal *journal)
@@ -78,8 +90,8 @@ void jn_forget_unsaved(const cairn_journal *journal)
     (void)cairn_journal_list_unfinished(journal, &(cairn_strings){0});
 }
 
-/* A snapshot that was committed after the mark has saved the work. A mark that cannot be read
- * counts for every snapshot. */
+/* A snapshot that was committed after the mark has saved the work. A mark that is empty or
+ * cannot be read counts for every snapshot. */
 static bool crosses_mark(const jn_undo *u)
 {
     char path[CAIRN_PATH_BYTES];
@@ -117,11 +129,12 @@ static void read_lists(const jn_undo *u, jn_table *unfinished)
 
 /* ---------------------------------------------------------------- the check */
 
-/* Whether the undo would remove a file that has contents, or change them. */
-static bool loses_contents(const jn_node *node)
+/* Whether the job would no longer find the present contents of a file. A file that stays only for
+ * its readers is hidden from the job, which then writes it again. */
+static bool loses_contents(const jn_plan *plan, const jn_node *node, const char *path)
 {
-    if (!S_ISREG(node->state.mode) || node->slot == 0 || node->state.size == 0 || jn_stays(node)) {
-        return false;
+    if (jn_stays(node)) {
+        return jn_ahead_find_hidden(&plan->ahead, path) != NULL;
     }
     if (!jn_survives(node)) {
         return true;
@@ -129,8 +142,46 @@ static bool loses_contents(const jn_node *node)
     return node->has_size && (node->state.size != node->size || node->piece_count > 0);
 }
 
+/* Whether a write begins among the bytes up to `end`. The offset of an append says nothing, and
+ * neither does that of a call which has overlapped another. */
+static bool writes_over(const jn_entry *write, uint64_t end)
+{
+    return (write->flags & (JN_APPEND | JN_OVERLAPPED)) == 0 && write->offset < jn_min(end, write->size);
+}
+
+/* Whether the job has written over bytes of the file, or has cut off bytes of its own. A log only
+ * grows, but may begin by emptying that of an earlier run. */
+static bool is_overwritten(const jn_plan *plan, const jn_node *node)
+{
+    bool is_found = false;
+    bool has_own_bytes = node->is_guarded; /* it was open at the snapshot */
+    uint64_t end = 0;                      /* of the contents, without reserved space */
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool is_change = entry->kind == JN_CHANGE;
+
+        if (plan->sources[plan->items[at].source].is_undo) {
+            continue;
+        }
+        if ((entry->flags & JN_FREES) != 0) { /* a later file may have its inode */
+            is_found = has_own_bytes = false;
+        } else if (entry->kind == JN_FILE) {
+            end = entry->size;
+        } else if (is_change && (entry->flags & JN_RESIZE) != 0) {
+            is_found |= has_own_bytes && entry->offset < end;
+            end = jn_min(end, entry->offset);
+        } else if (is_change && (entry->flags & JN_WRITE) != 0 && entry->length > 0) {
+            is_found |= writes_over(entry, jn_max(end, entry->replaced.to));
+            end = jn_max(end, jn_range_of(entry).to);
+            has_own_bytes = true;
+        }
+    }
+    return is_found;
+}
+
 /* Libraries fill caches and shared memory again by themselves. */
-static bool is_finished(const jn_undo *u, const jn_table *unfinished, const char *path)
+static bool is_finished(const jn_undo *u, const jn_table *unfinished, const jn_node *node, const char *path)
 {
     char parent[CAIRN_PATH_BYTES];
     const bool is_shared_memory = strcmp(cairn_path_parent(parent, path), "/dev/shm") == 0;
@@ -138,7 +189,9 @@ static bool is_finished(const jn_undo *u, const jn_table *unfinished, const char
     if (is_shared_memory || cairn_place_is_cache(u->journal->workdir.place, path)) {
         return false;
     }
-    return jn_table_get(unfinished, u->plan.files->digest(path, strlen(path)), strlen(path)) == 0;
+    const bool is_open = jn_table_get(unfinished, u->plan.files->digest(path, strlen(path)), strlen(path)) != 0;
+
+    return !is_open || is_overwritten(&u->plan, node);
 }
 
 static cairn_status refuse(const jn_undo *u, const char *path, size_t count)
@@ -167,12 +220,14 @@ cairn_status jn_check_unsaved(const jn_undo *u)
     }
     read_lists(u, &unfinished);
     for (uint32_t i = 1; i <= u->plan.node_count; i++) {
-        if (!loses_contents(&u->plan.nodes[i])) {
+        const jn_node *const node = &u->plan.nodes[i];
+
+        if (!S_ISREG(node->state.mode) || node->slot == 0 || node->state.size == 0) {
             continue;
         }
         char *const path = jn_node_path(&u->plan, i);
 
-        if (path == NULL || is_finished(u, &unfinished, path)) {
+        if (path == NULL || (loses_contents(&u->plan, node, path) && is_finished(u, &unfinished, node, path))) {
             count++;
             if (count == 1 && path != NULL) {
                 (void)snprintf(first, sizeof first, "%s", path);
