@@ -1,4 +1,4 @@
-/* A record is the file "outside-ATTEMPT" in the journal's directory, and holds a server's name.
+/* A record is the file "outside-ATTEMPT" in the journal's directory, and holds the peer's name.
  * Only its existence counts, so it works on a disk that has no block left. */
 #include "foundation/rundir/conversations.h"
 
@@ -92,7 +92,7 @@ bool cairn_conversation_find(const char *dir, const char *run, uint64_t snapshot
 
     if (!is_recorded || !cairn_file_read_line(record_path(path, journal, newest), server, CAIRN_SERVER_NAME_BYTES) ||
         server[0] == '\0') {
-        (void)snprintf(server, CAIRN_SERVER_NAME_BYTES, "a server");
+        (void)snprintf(server, CAIRN_SERVER_NAME_BYTES, "the outside");
     }
     return is_recorded || cairn_closed_had_connections(dir, run, snapshot);
 }

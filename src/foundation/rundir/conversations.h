@@ -1,9 +1,9 @@
-/* A conversation with a server outside the job is neither repeated nor cut unasked.
+/* A conversation with a peer outside the job is neither repeated nor cut unasked.
  *
- * Before a rank connects to such a server, it records the attempt of its last cut. A cut that saves
- * a connection as closed is recorded too. So a rollback to snapshot N would repeat or cut a
- * conversation exactly if there is a record of N or of a later attempt, and that needs
- * --close-connections (docs/internals/connections.md).
+ * Before a rank calls such a server or serves such a client, it records the attempt of its last
+ * cut. A cut that saves a connection as closed is recorded too. So a rollback to snapshot N would
+ * repeat or cut a conversation exactly if there is a record of N or of a later attempt, and that
+ * needs --close-connections (docs/internals/connections.md).
  *
  * `dir` and `run` are those of a run, a job script or a step. The snapshot 0 is its start. */
 #ifndef CAIRN_RUNDIR_CONVERSATIONS_H

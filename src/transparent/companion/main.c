@@ -364,6 +364,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_kill = cairn_raw_kills_note,
         .before_exec = c->is_script ? script_before_exec : NULL,
         .before_connect = c->has_own_restart || c->debugging.is_on ? NULL : connections_before_connect,
+        .before_accept = c->has_own_restart || c->debugging.is_on ? NULL : connections_before_accept,
         .is_input = is_input,
         .is_untouched = is_untouched,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,

@@ -167,7 +167,8 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
         return status;
     }
     if (found[1] != 0) {
-        explain(c, "they have talked to a server outside the job, and only --close-connections repeats that");
+        explain(c,
+                "they have talked to a server or a client outside the job, and only --close-connections repeats that");
         return CAIRN_OK;
     }
     cairn_outputs_begin(c->outputs, 0);

@@ -808,6 +808,9 @@ void jn_decode(jn_request *request)
     } else if (call->number == SYS_open_by_handle_at) {
         jn_add_arrival(request->journal, call);
         decode_file_call(request, cairn_arch_common_call(call->number, (const long *)call->arguments));
+    } else if (call->number == SYS_accept || call->number == SYS_accept4) {
+        jn_add_arrival(request->journal, call);
+        jn_before_accept(request, (int)call->arguments[0]);
     } else if (jn_brings_descriptor(call->number)) {
         jn_add_arrival(request->journal, call);
     } else {

@@ -14,7 +14,7 @@
  * The script also offers its own ends, so that a new step can run inside the script and needs no
  * tie (rundir/steps/offers.h).
  *
- * A call of a port that no other part has is announced to the journal's owner, in any run.
+ * Each connect and accept of TCP is also announced to the journal's owner, in any run.
  *
  * journal->sharing is what this part knows of the others. Its `claimer.part` is this part's number,
  * which is that of the step, or JN_SCRIPT. */
@@ -385,13 +385,13 @@ static void connect_to_path(jn_request *request, const char *path)
 }
 
 /* The owner records a call that leads out of the job. A run that has lost DIR never rolls back. */
-static void announce_connect(jn_request *request, const struct sockaddr *server)
+static void announce_connect(jn_request *request, const struct sockaddr *server, bool is_contact)
 {
     const cairn_journal_options *options = &request->journal->options;
     cairn_error error;
 
     if (options->before_connect != NULL && !request->must_wait &&
-        options->before_connect(options->context, request->call->thread, server, &error) != CAIRN_OK &&
+        options->before_connect(options->context, request->call->thread, server, is_contact, &error) != CAIRN_OK &&
         !jn_has_lost_dir(request->journal)) {
         halt(request, &error);
     }
@@ -413,7 +413,7 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
 
     /* Of a process that cannot be examined, only the size of the address tells its kind. */
     if (failure == EPERM && (bytes == sizeof address.inet || bytes == sizeof address.inet6)) {
-        announce_connect(request, NULL);
+        announce_connect(request, NULL, false);
     }
     if (failure != 0) {
         return;
@@ -426,7 +426,25 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
     }
     const bool is_contact = is_of_part(request) && connect_to_port(request, fd, &address);
 
-    if (!is_contact && !has_protocol(request, fd, "UDP") && !has_protocol(request, fd, "PING")) {
-        announce_connect(request, &address.any);
+    if (!has_protocol(request, fd, "UDP") && !has_protocol(request, fd, "PING")) {
+        announce_connect(request, &address.any, is_contact);
+    }
+}
+
+void jn_before_accept(jn_request *request, int fd)
+{
+    const cairn_journal_options *options = &request->journal->options;
+    const pid_t thread = request->call->thread;
+    char link[CAIRN_PATH_BYTES];
+    struct stat about;
+    cairn_error error;
+
+    if (options->before_accept == NULL || !has_protocol(request, fd, "TCP") ||
+        stat(cairn_proc_path(link, thread, "fd/%d", fd), &about) != 0) {
+        return;
+    }
+    if (options->before_accept(options->context, thread, about.st_ino, &error) != CAIRN_OK &&
+        !jn_has_lost_dir(request->journal)) {
+        halt(request, &error);
     }
 }

@@ -161,10 +161,14 @@ typedef struct cairn_journal_options {
     /* In a job script: precedes the execution of a file, which the thread names by this path. It
      * may be NULL, and must not call the journal. */
     void (*before_exec)(void *context, pid_t thread, const char *path);
-    /* Precedes a connect of a TCP socket to another end than one of the job script's. `server` is
-     * NULL if the thread's memory cannot be read. A failure ends the program before the call. It
-     * may be NULL, and must not call the journal. */
-    cairn_status (*before_connect)(void *context, pid_t thread, const struct sockaddr *server, cairn_error *error);
+    /* Precedes a connect of a TCP socket. `server` is NULL if the thread's memory cannot be read,
+     * and `is_contact` says that it belongs to another part of the job script. A failure ends the
+     * program before the call. It may be NULL, and must not call the journal. */
+    cairn_status (*before_connect)(void *context, pid_t thread, const struct sockaddr *server, bool is_contact,
+                                   cairn_error *error);
+    /* The same for an accept on the TCP socket with this inode. An agent also makes that call on
+     * each socket that it has accepted, before the program gets it. */
+    cairn_status (*before_accept)(void *context, pid_t thread, uint64_t inode, cairn_error *error);
     /* Whether the owner itself notices if something else changes this file, which is open for
      * writing but has only been read. The journal then writes no guard, the entry by which an undo
      * would notice that. It may be NULL, and must not call the journal. */

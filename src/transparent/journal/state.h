@@ -388,6 +388,7 @@ void jn_note_open_fifo(cairn_journal *journal, const jn_location *location);
 void jn_before_second_name(jn_request *request, const jn_location *from, const jn_location *to);
 void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 void jn_before_listen(jn_request *request, int fd, int backlog);
+void jn_before_accept(jn_request *request, int fd);
 void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 
 /* changes.c */

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A conversation with a server outside the job is repeated or cut only with --close-connections.
+# A conversation with the outside is repeated or cut only with --close-connections.
 # Connections within the job never count, and are never closed.
 # shellcheck source=tests/mpi/connections/common.sh
 . "$(dirname "$0")/common.sh"
@@ -43,6 +43,31 @@ await_gate 1 && take_snapshot
 kill_script && await_closed
 open_gates 1 2
 expect_finding 'may have taken that for the end of its data'
+
+# send_row: the test is the job's client, and keeps the connection as $link.
+send_row() {
+    await_text "$out" '^[0-9]'
+    exec {link}<>"/dev/tcp/127.0.0.1/$(<"$out")"
+    echo row >&"$link"
+}
+
+begin_case "a kill after a client has got its answer" --script -- "$peers" clerk 127.0.0.1:0
+send_row && cat <&"$link" >/dev/null && exec {link}<&-
+await_gate 1 && kill_program 0
+server='its client 127.0.0.1:[0-9]*' expect_refusal 'since its start' row 'gate 1'
+
+begin_case "a kill after a client that has not waited" --script -- "$peers" collector 127.0.0.1:0
+send_row && exec {link}<&-
+open_gates 0 && await_gate 1 && kill_program 0
+server='its client 127.0.0.1:[0-9]*' expect_refusal 'since its start' row 'gate 1'
+
+new_case "a snapshot follows the client"
+begin_transparent --interval 1h --script -- "$peers" clerk 127.0.0.1:0
+send_row && cat <&"$link" >/dev/null && exec {link}<&-
+await_gate 1 && await "the early snapshot" has_snapshot_above 0
+kill_script
+open_gates 1
+end_case continued row 'gate 1'
 
 begin_case "a program calls itself" --script -- "$peers" hermit unused
 await_gate 1 && kill_script

@@ -3,6 +3,7 @@
 An address is HOST:PORT or a path. The server writes its own to FILE. A client waits at gates, which
 the test opens, and its result is the file `log`.
 """
+import ctypes
 import os
 import select
 import socket
@@ -74,12 +75,37 @@ def caller():
 
 
 def hermit():
-    """Calls a port of its own before it listens there, and afterwards."""
+    """Calls a port of its own before it listens there, and afterwards. The first client has gone
+    when it is accepted."""
     with socket.socket() as listener:
         listener.bind(("127.0.0.1", 0))
         assert socket.socket().connect_ex(listener.getsockname()) != 0
         listener.listen()
         socket.create_connection(listener.getsockname()).close()
+        with socket.create_connection(listener.getsockname()):
+            listener.accept()[0].close()
+            listener.accept()[0].close()
+    gate(1)
+
+
+def clerk():
+    """Acknowledges the row of one client, for which it waits in accept."""
+    listener = socket.create_server(address)
+    print(listener.getsockname()[1], flush=True)
+    with listener.accept()[0] as link:
+        log(link.recv(64).decode().strip())
+        link.sendall(b"stored\n")
+    gate(1)
+
+
+def collector():
+    """Takes the row of a client that has gone, without the C library's accept, as Go does."""
+    listener = socket.create_server(address)
+    print(listener.getsockname()[1], flush=True)
+    await_gate(0)
+    accept4 = {"x86_64": 288, "aarch64": 242}[os.uname().machine]
+    with open(ctypes.CDLL(None).syscall(accept4, listener.fileno(), None, None, 0)) as link:
+        log(link.read().strip())
     gate(1)
 
 

@@ -37,6 +37,11 @@ static bool has_peer(void *context, uint64_t inode, const struct in6_addr *host)
     return inode != 0 ? !members_have_socket(p->dir, inode) : !members_have_host(p->dir, host);
 }
 
+static bool was_called(void *context, uint16_t port)
+{
+    return members_have_called(((const companion *)context)->process->dir, port);
+}
+
 static bool is_awaited(void *context, uint64_t inode)
 {
     (void)context;
@@ -62,7 +67,7 @@ void connections_begin(companion *c)
 {
     if (!c->has_run) {
         members_add_host(c->process->dir);
-        cairn_outside_set(&(cairn_outside){has_peer, talk_is_exempt, is_awaited, found, c});
+        cairn_outside_set(&(cairn_outside){has_peer, was_called, talk_is_exempt, is_awaited, found, c});
     }
     if (c->rank == 0 && cairn_config_flag(CONFIG_CLOSE_CONNECTIONS)) {
         cairn_conversations_rewind(c->process->dir, c->process->run, c->snapshot);

@@ -3,7 +3,10 @@
  *
  * If that end is on this host, /proc is searched for a process of the job that has its socket. The
  * processes of other hosts cannot be seen, so everything on a host of the job counts as a part of
- * it. To make its host known, each companion creates a file in the job's DIR for each address. */
+ * it. To make its host known, each companion creates a file in the job's DIR for each address.
+ *
+ * A client may have closed its socket before it is accepted. So the job also has such a file for
+ * each of its own ports that it has called. */
 #include "transparent/companion/connections/parts.h"
 
 #include "foundation/base/checksum.h"
@@ -33,6 +36,15 @@ static const char *job_dir(char path[static CAIRN_PATH_BYTES], const char *dir)
     return cairn_step_locate(dir, path, &(uint64_t){0}) ? path : dir;
 }
 
+static void create_if_missing(const char *path)
+{
+    if (access(path, F_OK) != 0) {
+        int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
+
+        cairn_close(&fd);
+    }
+}
+
 /* ---------------------------------------------------------------- hosts */
 
 static const char *address_path(char path[static CAIRN_PATH_BYTES], const char *job, const struct in6_addr *host)
@@ -49,11 +61,7 @@ static void add_address(const char *job, const struct sockaddr *address)
     memcpy(&ip, address, address->sa_family == AF_INET ? sizeof ip.v4 : sizeof ip.v6);
     const cairn_host_address own = cairn_host_address_of(&ip);
 
-    if (access(address_path(path, job, &own.host), F_OK) != 0) {
-        int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
-
-        cairn_close(&fd);
-    }
+    create_if_missing(address_path(path, job, &own.host));
 }
 
 void members_add_host(const char *dir)
@@ -82,6 +90,30 @@ bool members_have_host(const char *dir, const struct in6_addr *host)
     (void)address_path(path, job_dir(other, dir), host);
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(other, path));
     return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+/* ---------------------------------------------------------------- ports */
+
+static const char *port_path(char path[static CAIRN_PATH_BYTES], const char *dir, uint16_t port)
+{
+    char job[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_numbered(path, job_dir(job, dir), RUNDIR_ADDRESS, port, NULL);
+    return path;
+}
+
+void members_note_call(const char *dir, uint16_t port)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    create_if_missing(port_path(path, dir, port));
+}
+
+bool members_have_called(const char *dir, uint16_t port)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(port_path(path, dir, port), F_OK) == 0;
 }
 
 /* ---------------------------------------------------------------- processes */

@@ -25,6 +25,9 @@ void talk_note_capture(bool is_silent);
 void members_add_host(const char *dir);
 bool members_have_host(const char *dir, const struct in6_addr *host);
 bool members_have_socket(const char *dir, uint64_t inode);
+/* A process of the job calls this port, which is none of an outside server. */
+void members_note_call(const char *dir, uint16_t port);
+bool members_have_called(const char *dir, uint16_t port);
 
 /* readers.c */
 typedef struct awaited_sockets {

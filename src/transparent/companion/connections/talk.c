@@ -1,5 +1,5 @@
-/* Records the program's conversations with the outside. The journal's thread holds each connect
- * until that is done, so it covers any program, and outlasts a kill of the whole job. */
+/* Records the program's conversations with the outside. The journal's thread holds each connect and
+ * accept until that is done, so it covers any program, and outlasts a kill of the whole job. */
 #include "transparent/companion/connections/connections.h"
 
 #include "foundation/os/proc.h"
@@ -90,17 +90,48 @@ static bool has_unknown_hosts(const companion *c)
     return native_is_on() && access(cairn_journal_gap_path(c->journal, gap), F_OK) == 0;
 }
 
-cairn_status connections_before_connect(void *context, pid_t thread, const struct sockaddr *server, cairn_error *error)
+static cairn_status begin_talk(const companion *c, const char *peer, cairn_error *error)
+{
+    own.is_talking = true;
+    own.called_at = cairn_monotonic();
+    return talk_record(c, peer, error);
+}
+
+cairn_status connections_before_connect(void *context, pid_t thread, const struct sockaddr *server, bool is_contact,
+                                        cairn_error *error)
 {
     const companion *const c = context;
     char name[CAIRN_SERVER_NAME_BYTES] = "";
 
-    if (has_unknown_hosts(c) || (server != NULL && !cairn_outside_has_server(thread, server, name, sizeof name))) {
+    if (has_unknown_hosts(c)) {
         return CAIRN_OK;
     }
-    own.is_talking = true;
-    own.called_at = cairn_monotonic();
-    return talk_record(c, name, error);
+    if (server == NULL || (!is_contact && cairn_outside_has_server(thread, server, name, sizeof name))) {
+        return begin_talk(c, name, error);
+    }
+    /* The port of IPv6 has the same offset. */
+    members_note_call(c->process->dir, ntohs(((const struct sockaddr_in *)(const void *)server)->sin_port));
+    return CAIRN_OK;
+}
+
+/* A further client changes nothing then, which spares a busy server the search for its owner. */
+static bool is_talk_recorded(void)
+{
+    (void)pthread_mutex_lock(&own.mutex);
+    const bool is_recorded = own.is_talking && own.has_record && own.recorded == own.attempt;
+    (void)pthread_mutex_unlock(&own.mutex);
+    return is_recorded;
+}
+
+cairn_status connections_before_accept(void *context, pid_t thread, uint64_t inode, cairn_error *error)
+{
+    const companion *const c = context;
+    char name[CAIRN_SERVER_NAME_BYTES] = "";
+
+    if (is_talk_recorded() || has_unknown_hosts(c) || !cairn_outside_has_client(thread, inode, name, sizeof name)) {
+        return CAIRN_OK;
+    }
+    return begin_talk(c, name, error);
 }
 
 /* ---------------------------------------------------------------- the end of a conversation */

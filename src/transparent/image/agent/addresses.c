@@ -4,6 +4,7 @@
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
@@ -241,21 +242,30 @@ CAIRN_WRAPPER int getpeername(int fd, __SOCKADDR_ARG address, socklen_t *bytes)
     return hide_alias(CAIRN_NEXT(getpeername)(fd, address, bytes), address, capacity, bytes);
 }
 
+/* The journal sees a call only before it is made, when the client may not have come yet. So it is
+ * shown the new socket by another accept, which fails on a connection (journal/contacts.c). */
+static int show_to_journal(int accepted)
+{
+    while (accepted >= 0 && cairn_system_call(SYS_accept4, accepted, 0, 0, 0, 0, 0) == -EINTR) {
+    }
+    return accepted;
+}
+
 CAIRN_WRAPPER int accept(int fd, __SOCKADDR_ARG address, socklen_t *bytes)
 {
     const socklen_t capacity = capacity_of(address, bytes);
+    const int accepted = CAIRN_NAMED(SYS_accept, fd, address.__sockaddr__, CAIRN_NEXT(accept)(fd, address, bytes));
 
-    return hide_alias(CAIRN_NAMED(SYS_accept, fd, address.__sockaddr__, CAIRN_NEXT(accept)(fd, address, bytes)),
-                      address, capacity, bytes);
+    return hide_alias(show_to_journal(accepted), address, capacity, bytes);
 }
 
 CAIRN_WRAPPER int accept4(int fd, __SOCKADDR_ARG address, socklen_t *bytes, int flags)
 {
     const socklen_t capacity = capacity_of(address, bytes);
+    const int accepted =
+        CAIRN_NAMED(SYS_accept4, fd, address.__sockaddr__, CAIRN_NEXT(accept4)(fd, address, bytes, flags));
 
-    return hide_alias(
-        CAIRN_NAMED(SYS_accept4, fd, address.__sockaddr__, CAIRN_NEXT(accept4)(fd, address, bytes, flags)), address,
-        capacity, bytes);
+    return hide_alias(show_to_journal(accepted), address, capacity, bytes);
 }
 
 /* Gloo binds to its host's address, and then fails unless it finds the interface of that address.

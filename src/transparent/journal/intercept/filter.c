@@ -108,7 +108,9 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(IF(!stops_lookups, SYS_getdents64), 0, 5), LOAD(args[2]), MASK(CAIRN_MARK_LISTING_BITS),
             IS(CAIRN_MARK_LISTING, 1, reads >= JN_READS_LISTINGS ? 0 : 1), STOP, ALLOW,
         CAIRN_LISTINGS(LISTING)
-        ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
+        ARRIVAL(SYS_recvmmsg) JN_DESCRIPTOR_CALLS(ARRIVAL)
+        /* These arrivals may also begin a conversation with the outside. */
+        ALWAYS(IF(stops_arrivals || stops_reads, SYS_accept)), ALWAYS(IF(stops_arrivals || stops_reads, SYS_accept4)),
         ALLOW,
         /* The last rules: each STOP leads here, and only the calls of a guest still pass. */
         LOAD_MARK(5), IS(CAIRN_MARK_GUEST, 0, 1), ALLOW, BPF_STMT(BPF_RET | BPF_K, action),

@@ -23,6 +23,8 @@ typedef struct cairn_outside {
     /* Whether a peer is outside the job: the socket of this host with that inode, or with inode 0
      * any socket of another host. */
     bool (*has_peer)(void *context, uint64_t inode, const struct in6_addr *host);
+    /* Whether a process of the job has called this port of the job. */
+    bool (*was_called)(void *context, uint16_t port);
     /* Whether it does no harm to repeat what this process says to this port. */
     bool (*is_exempt)(pid_t process, uint16_t port);
     /* Whether a thread was waiting to read from this socket when the tree was stopped. */
@@ -36,6 +38,9 @@ void cairn_outside_set(const cairn_outside *outside);
 /* Whether a call of this IP address would reach a server outside the job, and is not exempt. It
  * then writes the server's name. Any thread may ask. */
 bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity);
+/* The same for the client of the TCP socket with this inode, or for one that waits to be accepted
+ * by it. It leaves `name` as it is if the kernel does not show its sockets. */
+bool cairn_outside_has_client(pid_t process, uint64_t inode, char *name, size_t capacity);
 
 typedef enum cairn_closed_use {
     CAIRN_CLOSED_HARMLESS,   /* all are unused, or were replaced after a request had failed */

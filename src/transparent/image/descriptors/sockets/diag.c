@@ -10,6 +10,7 @@
 #include <netinet/tcp.h>
 
 #define SEND_SHUTDOWN 2
+#define ANY_PORT      (-1)
 
 static bool take_unix(void *context, cairn_unpack in)
 {
@@ -56,7 +57,7 @@ bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts)
 typedef struct inet_list {
     fd_inet_facts *items;
     size_t count, capacity;
-    uint16_t port;
+    int port; /* or ANY_PORT */
 } inet_list;
 
 static fd_address address_from(uint8_t family, const uint32_t host[4], uint16_t port, uint32_t interface)
@@ -87,7 +88,7 @@ static bool take_inet(void *context, cairn_unpack in)
 
         is_output_closed |= type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
     }
-    if (ntohs(found.id.idiag_sport) == list->port) {
+    if (list->port == ANY_PORT || ntohs(found.id.idiag_sport) == list->port) {
         list->items[list->count++] = (fd_inet_facts){
             .own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport, found.id.idiag_if),
             .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport, found.id.idiag_if),
@@ -100,12 +101,12 @@ static bool take_inet(void *context, cairn_unpack in)
     return true;
 }
 
-static bool list_inet(int protocol, uint32_t states, uint16_t port, fd_inet_facts **list, size_t *count)
+static bool list_inet(int protocol, uint32_t states, int port, fd_inet_facts **list, size_t *count)
 {
     struct inet_diag_req_v2 request = {.sdiag_family = AF_INET,
                                        .sdiag_protocol = (uint8_t)protocol,
                                        .idiag_states = states,
-                                       .id = {.idiag_sport = htons(port)}};
+                                       .id = {.idiag_sport = port == ANY_PORT ? 0 : htons((uint16_t)port)}};
     inet_list found = {.port = port};
 
     if (!cairn_socket_diag_query(&request, sizeof request, true, take_inet, &found)) {
@@ -127,4 +128,9 @@ bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *
 bool cairn_diag_listeners(uint16_t port, fd_inet_facts **list, size_t *count)
 {
     return list_inet(IPPROTO_TCP, 1U << TCP_LISTEN, port, list, count);
+}
+
+bool cairn_diag_all_tcp(fd_inet_facts **list, size_t *count)
+{
+    return list_inet(IPPROTO_TCP, UINT32_MAX & ~(1U << TCP_TIME_WAIT), ANY_PORT, list, count);
 }

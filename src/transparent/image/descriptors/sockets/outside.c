@@ -1,6 +1,7 @@
 /* Finds the connections that the program has made to servers outside the job, and describes them
  * as closed, or as reset if they are busy. Each becomes a TCP connection on loopback, also one of a
- * Unix socket, since only TCP shows later that its end has been read (closed.c). */
+ * Unix socket, since only TCP shows later that its end has been read (closed.c). It also tells
+ * whether a connection that is about to be made or accepted has its other end outside. */
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "transparent/image/descriptors/sockets/closed.h"
@@ -42,21 +43,33 @@ static bool is_served_by_tree(const cairn_descriptors *model, const fd_socket *s
     return cairn_addresses_has_port(&model->addresses, CAIRN_PORTS_BOUND, cairn_address_port(&socket->own));
 }
 
-/* These two return the inode of the other end, or 0 if that is closed or not yet accepted. */
-static uint64_t tcp_peer(const fd_socket *socket)
+/* These four return the inode of the other end, or 0 if that is closed or not yet accepted. */
+static uint64_t peer_among(const fd_inet_facts *list, size_t count, const fd_address *own, const fd_address *remote)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].inode != 0 && cairn_address_equal(&list[i].own, remote) &&
+            cairn_address_equal(&list[i].remote, own)) {
+            return list[i].inode;
+        }
+    }
+    return 0;
+}
+
+static uint64_t present_peer(const fd_address *own, const fd_address *remote)
 {
     fd_inet_facts *list = NULL;
     size_t count = 0;
-    uint64_t inode = 0;
 
-    (void)cairn_diag_inet(IPPROTO_TCP, cairn_address_port(&socket->remote), &list, &count);
-    for (size_t i = 0; i < count; i++) {
-        if (cairn_address_equal(&list[i].own, &socket->remote) && cairn_address_equal(&list[i].remote, &socket->own)) {
-            inode = list[i].inode;
-        }
-    }
+    (void)cairn_diag_inet(IPPROTO_TCP, cairn_address_port(remote), &list, &count);
+    const uint64_t inode = peer_among(list, count, own, remote);
+
     free(list);
     return inode;
+}
+
+static uint64_t tcp_peer(const fd_socket *socket)
+{
+    return present_peer(&socket->own, &socket->remote);
 }
 
 static uint64_t unix_peer(const fd_socket *socket)
@@ -170,6 +183,77 @@ bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, cha
 
     (void)snprintf(name, capacity, "%s", cairn_address_text(&server, text));
     return is_outside && !outside.is_exempt(process, cairn_address_port(&server));
+}
+
+/* ---------------------------------------------------------------- where an accepted one comes from */
+
+/* `peer` is the inode that the client's end has had on this host, or 0. A client that has gone shows
+ * no owner. It is taken for the job's own if the job has ever called that port. */
+static bool comes_from_outside(const fd_inet_facts *link, uint64_t peer)
+{
+    fd_address client = link->remote;
+    bool is_local = peer != 0 || cairn_address_is_loopback(&client);
+
+    if (!is_local) {
+        (void)find_route(&client, &is_local);
+    }
+    if (!is_local) {
+        const cairn_host_address host = cairn_host_address_of(&link->remote.ip);
+
+        return outside.has_peer(outside.context, 0, &host.host);
+    }
+    if (peer != 0 && !outside.has_peer(outside.context, peer, NULL)) {
+        return false;
+    }
+    return !outside.was_called(outside.context, cairn_address_port(&link->own)) ||
+           (peer != 0 && present_peer(&link->own, &link->remote) == peer);
+}
+
+/* Whether `link` is this socket's own connection, or waits in its queue. */
+static bool is_link_of(const fd_inet_facts *socket, const fd_inet_facts *link)
+{
+    if (cairn_address_is_named(&socket->remote)) {
+        return link == socket;
+    }
+    const bool is_queued = link->inode == 0 && !link->is_output_closed && !link->is_connecting;
+
+    return is_queued && cairn_address_covers(&socket->own, &link->own);
+}
+
+static const fd_inet_facts *find_outside_link(const fd_inet_facts *list, size_t count, uint64_t inode)
+{
+    const fd_inet_facts *socket = NULL;
+
+    for (size_t i = 0; i < count && socket == NULL; i++) {
+        socket = list[i].inode == inode ? &list[i] : NULL;
+    }
+    for (size_t i = 0; i < count && socket != NULL; i++) {
+        const fd_inet_facts *const link = &list[i];
+
+        if (is_link_of(socket, link) && comes_from_outside(link, peer_among(list, count, &link->own, &link->remote))) {
+            return link;
+        }
+    }
+    return NULL;
+}
+
+bool cairn_outside_has_client(pid_t process, uint64_t inode, char *name, size_t capacity)
+{
+    fd_inet_facts *list = NULL;
+    size_t count = 0;
+    char text[FD_ADDRESS_TEXT_BYTES];
+
+    if (!cairn_diag_all_tcp(&list, &count)) { /* any client may be there */
+        return !outside.is_exempt(process, 0);
+    }
+    const fd_inet_facts *const link = find_outside_link(list, count, inode);
+    const bool is_found = link != NULL && !outside.is_exempt(process, cairn_address_port(&link->own));
+
+    if (is_found) {
+        (void)snprintf(name, capacity, "its client %s", cairn_address_text(&link->remote, text));
+    }
+    free(list);
+    return is_found;
 }
 
 /* ---------------------------------------------------------------- whether it is idle */

@@ -176,6 +176,8 @@ typedef struct fd_inet_facts {
 bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count);
 /* The same for only TCP's listeners, which the kernel finds much faster. */
 bool cairn_diag_listeners(uint16_t port, fd_inet_facts **list, size_t *count);
+/* The same for the TCP sockets of all ports, except those in TIME_WAIT. */
+bool cairn_diag_all_tcp(fd_inet_facts **list, size_t *count);
 
 /* queue.c */
 int cairn_socket_events(int fd);
