@@ -92,9 +92,9 @@ static const cairn_usage_row rows[] = {
          "store a snapshot in one file for each `rank`, or for each `host`. The default, `auto`, chooses `host` above "
          "64 ranks"),
     FLAG("close-connections", close_connections,
-         "with --transparent: allow a rollback to repeat what the job has said to a server outside it, and to close "
-         "its connections. Every snapshot then saves an idle connection as closed (default: only the last snapshot of "
-         "a stop does, and such a rollback is refused)"),
+         "with --transparent: allow a rollback to repeat what the job has said to a server or client outside it, and "
+         "to close its connections. Every snapshot then saves an idle connection as closed (default: only the last "
+         "snapshot of a stop does, and such a rollback is refused)"),
     STRING("hook", hook, "PROGRAM", USAGE_FILE,
            "with --transparent: call PROGRAM with a rank's processes before a snapshot, after it and after a restore, "
            "to release and regain what cannot be saved. `cuda` names Cairn's hook for NVIDIA's cuda-checkpoint, which "
