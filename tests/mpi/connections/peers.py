@@ -168,10 +168,20 @@ def keeper():
     log(link.makefile().read().strip())
 
 
+def log_when_reading(link):
+    """Waits until the main thread is in a call on the connection."""
+    while True:
+        with open("/proc/self/syscall") as call:
+            if call.read().split()[1:2] == [hex(link.fileno())]:
+                break
+        time.sleep(0.02)
+    log("gate 1")
+
+
 def waiter():
     """Waits for the rest of a stream, and takes an error for its end."""
     link = connect(b"stream\n")
-    log("gate 1")
+    threading.Thread(target=log_when_reading, args=[link]).start()
     try:
         link.recv(64)
     except ConnectionResetError:
