@@ -121,7 +121,7 @@ static const char *advice_for(const jn_undo *u, const jn_fault *fault, char *tex
                    fault->source != 0 ? "Run on that host" : "Take that change back",
                    u->plan.lost.count > 0
                        ? "without what is lost, which does no harm to an exact copy, or a log that is not read"
-                       : "all the same, as is right if the storage has lost writes");
+                       : "all the same, which sets the changed file aside as NAME.cairn-aside-*");
     return text;
 }
 
