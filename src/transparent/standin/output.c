@@ -5,8 +5,10 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/appenders.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/sums.h"
+#include "foundation/scheduler/scheduler.h"
 #include "transparent/image/agent/agent.h"
 
 #include <errno.h>
@@ -136,22 +138,17 @@ static void discard(output *o, uint64_t number, int cause)
     o->start = o->end;
 }
 
-static bool is_regular(int fd)
+bool output_is_file(int fd)
 {
     struct stat file;
 
     return fstat(fd, &file) == 0 && S_ISREG(file.st_mode);
 }
 
-bool output_may_be_corrected(int fd)
-{
-    return is_regular(fd) && (fcntl(fd, F_GETFL) & O_APPEND) == 0;
-}
-
 bool output_write(output *o, uint64_t number)
 {
     const size_t before = o->start;
-    const bool is_file = o->start < o->end && is_regular(o->fd);
+    const bool is_file = o->start < o->end && output_is_file(o->fd);
 
     while (o->start < o->end && poll(&(struct pollfd){.fd = o->fd, .events = POLLOUT}, 1, 0) > 0) {
         const ssize_t written = write(o->fd, o->buffer + o->start, next_piece(o, is_file));
@@ -214,11 +211,16 @@ static size_t read_piece(output *o, uint64_t number, cairn_rundir_entry entry, u
     return got > 0 ? (size_t)got : 0;
 }
 
+static int reopen(const output *o, int access_mode)
+{
+    return open(o->fd == STDOUT_FILENO ? "/proc/self/fd/1" : "/proc/self/fd/2", access_mode | O_CLOEXEC);
+}
+
 /* Whether the file ends with all that was written to it, which then begins at `start`. */
 static bool ends_with_output(output *o, uint64_t number, uint64_t start)
 {
     static char found[OUTPUT_BYTES];
-    int file = open(o->fd == STDOUT_FILENO ? "/proc/self/fd/1" : "/proc/self/fd/2", O_RDONLY | O_CLOEXEC);
+    int file = reopen(o, O_RDONLY);
     uint64_t at = 0;
     struct stat now;
 
@@ -232,16 +234,86 @@ static bool ends_with_output(output *o, uint64_t number, uint64_t start)
     return at == o->offset && fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + at;
 }
 
-/* Removes all that was written, if that is the end of a regular file. */
-static bool take_back(output *o, uint64_t number)
+/* Passes on one of the step's files from this offset on. */
+static void write_rest(output *o, uint64_t number, cairn_rundir_entry entry, uint64_t offset)
+{
+    for (uint64_t at = offset; (o->end = read_piece(o, number, entry, at)) > 0; at += o->end) {
+        o->start = 0;
+        while (o->start < o->end) {
+            (void)output_write(o, number);
+        }
+    }
+    o->start = 0;
+}
+
+/* Lets the file have one of the step's files at `start`. It must be long enough. */
+static bool overwrite(output *o, uint64_t number, cairn_rundir_entry entry, uint64_t start)
+{
+    int file = reopen(o, O_WRONLY);
+    bool is_written = file >= 0;
+    size_t bytes = 0;
+
+    for (uint64_t at = 0; is_written && (bytes = read_piece(o, number, entry, at)) > 0; at += bytes) {
+        is_written = cairn_write_at(file, o->buffer, bytes, start + at, "", NULL) == CAIRN_OK;
+    }
+    cairn_close(&file);
+    return is_written;
+}
+
+/* Leaves `size` bytes of the output, unless another job has appended or might do so now. The journal
+ * cannot open the file during a lease, so a write of the same bytes has it save them before. */
+static bool shorten_log(output *o, uint64_t number, uint64_t start, uint64_t size)
+{
+    bool is_shortened = false;
+    struct stat now;
+
+    if (!overwrite(o, number, o->entry, start)) {
+        return false;
+    }
+    cairn_agent_defer(); /* no image can hold a lease */
+    if (cairn_appenders_keep_out(o->fd, cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL)) {
+        is_shortened = fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + o->offset &&
+                       ftruncate(o->fd, (off_t)(start + size)) == 0;
+        cairn_appenders_admit(o->fd);
+    }
+    cairn_agent_allow();
+    return is_shortened;
+}
+
+/* Other jobs may append at any moment. So the output first gets its new size, and is then replaced in place. */
+static bool replace_in_log(output *o, uint64_t number, cairn_rundir_entry exact, uint64_t start, uint64_t size)
+{
+    bool has_size = true;
+
+    if (size < o->offset) {
+        has_size = shorten_log(o, number, start, size);
+    } else if (size > o->offset) {
+        write_rest(o, number, exact, o->offset);
+        has_size = lseek(o->fd, 0, SEEK_CUR) == (off_t)(start + size);
+    }
+    const bool is_replaced = has_size && overwrite(o, number, exact, start);
+
+    (void)save_script(number); /* the journal can undo only appends in a file that others have added to */
+    return is_replaced;
+}
+
+/* Replaces all that was written by `exact`, which has this size, if it is the end of a regular file. */
+static bool replace(output *o, uint64_t number, cairn_rundir_entry exact, uint64_t size)
 {
     struct stat file;
     const off_t start = fstat(o->fd, &file) == 0 && S_ISREG(file.st_mode) ? file.st_size - (off_t)o->offset : -1;
 
-    if (start < 0 || !ends_with_output(o, number, (uint64_t)start) || ftruncate(o->fd, start) != 0) {
+    if (start < 0 || !ends_with_output(o, number, (uint64_t)start)) {
+        return false;
+    }
+    if ((fcntl(o->fd, F_GETFL) & O_APPEND) != 0) {
+        return replace_in_log(o, number, exact, (uint64_t)start, size);
+    }
+    if (ftruncate(o->fd, start) != 0) {
         return false;
     }
     (void)lseek(o->fd, start, SEEK_SET);
+    write_rest(o, number, exact, 0);
     return true;
 }
 
@@ -295,20 +367,11 @@ void output_correct(output *o, uint64_t number, bool has_failed)
     section s;
 
     section_begin(&s, number);
-    const bool differs = section_size(&s, exact) >= 0;
+    const int64_t size = section_size(&s, exact);
     section_end(&s);
-    if (!differs) {
+    if (size < 0) {
         hand_over(o, number, has_failed);
-        return;
-    }
-    if (!take_back(o, number)) {
+    } else if (!replace(o, number, exact, (uint64_t)size)) {
         leave_uncorrected(o, number, exact);
-        return;
-    }
-    for (uint64_t at = 0; (o->end = read_piece(o, number, exact, at)) > 0; at += o->end) {
-        o->start = 0;
-        while (o->start < o->end) {
-            (void)output_write(o, number);
-        }
     }
 }

@@ -79,8 +79,7 @@ cairn_status request_describe(cairn_step_request *request, char **argv, cairn_er
     request->launcher = launcher != NULL ? strdup(launcher) : NULL;
     request->merges_errors = merges_errors();
     request->terminals = (isatty(STDOUT_FILENO) ? 1U : 0) | (isatty(STDERR_FILENO) ? 2U : 0);
-    request->files =
-        (output_may_be_corrected(STDOUT_FILENO) ? 1U : 0) | (output_may_be_corrected(STDERR_FILENO) ? 2U : 0);
+    request->files = (output_is_file(STDOUT_FILENO) ? 1U : 0) | (output_is_file(STDERR_FILENO) ? 2U : 0);
     request->time = cairn_wall_ms() / 1000;
     request->umask = umask(0);
     (void)umask((mode_t)request->umask & (S_IRWXG | S_IRWXO)); /* for the files of the step */

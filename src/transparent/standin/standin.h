@@ -104,8 +104,7 @@ void output_give_way(output *o, uint64_t number);
 bool output_is_drained(const output *o);
 /* Whether a launcher would now end its job. */
 bool output_has_lost_reader(const output *o);
-/* Whether it is a regular file that is not open for appending, which other jobs may do too. */
-bool output_may_be_corrected(int fd);
+bool output_is_file(int fd);
 /* When all is written: if the step's output has differed after a rollback, replaces it in a regular
  * file by the exact one, or leaves that to the script's supervisor. */
 void output_correct(output *o, uint64_t number, bool has_failed);

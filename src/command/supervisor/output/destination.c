@@ -774,7 +774,7 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
     d->is_terminal = isatty(d->fd);
     d->is_file = cairn_output_fd_is_file(d->fd);
     d->is_shared = d->is_file && !d->only_grows && cairn_neighbours_may_append(d->fd);
-    d->may_collide = cairn_neighbours_may_collide(d->fd);
+    d->may_collide = cairn_appenders_may_collide(d->fd);
     d->has_errors = cairn_output_fds_are_one(d->fd, d->console->err);
     if (d->has_errors && !d->only_grows && !d->is_shared && cairn_output_fd_appends(d->fd)) {
         d->job_id = cairn_scheduler_getenv(SCHEDULER_JOB_ID);

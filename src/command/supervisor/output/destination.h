@@ -52,7 +52,7 @@ typedef struct cairn_destination {
     bool is_terminal, is_file;
     bool has_lost_reader; /* a write has failed for that reason */
     bool is_shared;       /* cairn_neighbours_may_append */
-    bool may_collide;     /* cairn_neighbours_may_collide */
+    bool may_collide;     /* cairn_appenders_may_collide */
     bool has_errors;      /* the console's standard error is the same file */
 
     /* For takeover.h and offer.h. */

@@ -2,9 +2,6 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
-#include "foundation/os/host/beegfs.h"
-#include "foundation/os/host/filesystem.h"
-#include "foundation/os/host/mount.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/scheduler/scheduler.h"
@@ -13,7 +10,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LEASE_SECONDS  0.25              /* for a reader such as grep to close the file */
 #define EXAMINED_BYTES ((size_t)1 << 20) /* on each side of a text in doubt */
 #define DIGITS         "0123456789"
 
@@ -95,13 +91,6 @@ bool cairn_neighbours_print_to(int fd)
     return false;
 }
 
-bool cairn_neighbours_may_collide(int fd)
-{
-    const uint32_t type = cairn_fs_type(fd);
-
-    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS || type == CAIRN_FS_CEPH;
-}
-
 /* ---------------------------------------------------------------- locks */
 
 bool cairn_neighbours_exclude(int fd)
@@ -112,16 +101,7 @@ bool cairn_neighbours_exclude(int fd)
     if (fd == STDOUT_FILENO && cairn_output_fds_are_one(fd, STDERR_FILENO) && cairn_output_fd_appends(STDERR_FILENO)) {
         (void)dup2(fd, STDERR_FILENO); /* as after `>>log 2>>log` */
     }
-    const cairn_excluded excluded = cairn_appenders_exclude(fd, LEASE_SECONDS);
-    /* Where appends collide, one that takes no lock and comes at this moment would be overwritten by
-     * any write of the program's too. */
-    const bool all_lock = cairn_neighbours_may_collide(fd) && cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
-
-    if (excluded == CAIRN_EXCLUDED_ALL || (excluded == CAIRN_EXCLUDED_LOCKERS && all_lock)) {
-        return true;
-    }
-    cairn_appenders_admit(fd);
-    return false;
+    return cairn_appenders_keep_out(fd, cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL);
 }
 
 /* ---------------------------------------------------------------- whose lines they are */

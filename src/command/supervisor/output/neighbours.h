@@ -16,8 +16,6 @@ bool cairn_neighbours_is_self_or_ancestor(pid_t pid);
 /* Whether a process of this host, other than this one, its children and its ancestors, has the file
  * as its standard output or standard error. */
 bool cairn_neighbours_print_to(int fd);
-/* Whether appends from two hosts may overwrite each other there. */
-bool cairn_neighbours_may_collide(int fd);
 
 /* Keeps others from appending until cairn_appenders_admit, so that the file can be shortened.
  * False: that is impossible, and nothing is held. The file must not be open twice in this process,

@@ -1,6 +1,8 @@
 #include "foundation/os/host/appenders.h"
 
+#include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/mount.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
@@ -12,6 +14,7 @@
 
 #define LOCKED_BYTE   ((off_t)1 << 62)
 #define PAUSE_SECONDS 0.002
+#define LEASE_SECONDS 0.25 /* for a reader such as grep to close the file */
 
 /* It is a lock of the process, because tasks may have inherited one description of the file. */
 static bool set_lock(int fd, short type)
@@ -94,4 +97,25 @@ void cairn_appenders_admit(int fd)
         (void)flock(fd, LOCK_UN);
     }
     cairn_append_unlock(fd);
+}
+
+bool cairn_appenders_may_collide(int fd)
+{
+    const uint32_t type = cairn_fs_type(fd);
+
+    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS || type == CAIRN_FS_CEPH;
+}
+
+bool cairn_appenders_keep_out(int fd, bool has_siblings)
+{
+    const cairn_excluded excluded = cairn_appenders_exclude(fd, LEASE_SECONDS);
+    /* Where appends collide, one that takes no lock and comes at this moment would be overwritten by
+     * any write of the program's too. */
+    const bool all_lock = cairn_appenders_may_collide(fd) && !has_siblings;
+
+    if (excluded == CAIRN_EXCLUDED_ALL || (excluded == CAIRN_EXCLUDED_LOCKERS && all_lock)) {
+        return true;
+    }
+    cairn_appenders_admit(fd);
+    return false;
 }

@@ -27,4 +27,10 @@ typedef enum cairn_excluded {
 cairn_excluded cairn_appenders_exclude(int fd, double seconds);
 void cairn_appenders_admit(int fd);
 
+/* Whether appends from two hosts may overwrite each other in that file. */
+bool cairn_appenders_may_collide(int fd);
+/* Excludes the others well enough to shorten a log. False: that is impossible, and nothing is held.
+ * `has_siblings`: the caller is a task of an array. */
+bool cairn_appenders_keep_out(int fd, bool has_siblings);
+
 #endif
