@@ -33,11 +33,11 @@ int statfs(const char *path, struct statfs *about)
 static void appends_and_caches(void)
 {
     type = CAIRN_FS_BEEGFS;
-    CU_ASSERT(cairn_neighbours_may_collide(0) && cairn_fs_cache_seconds(".") > 1);
+    CU_ASSERT(cairn_appenders_may_collide(0) && cairn_fs_cache_seconds(".") > 1);
     type = CAIRN_FS_CEPH;
-    CU_ASSERT(cairn_neighbours_may_collide(0) && cairn_fs_cache_seconds(".") == 0);
+    CU_ASSERT(cairn_appenders_may_collide(0) && cairn_fs_cache_seconds(".") == 0);
     type = CAIRN_FS_TMPFS;
-    CU_ASSERT(!cairn_neighbours_may_collide(0));
+    CU_ASSERT(!cairn_appenders_may_collide(0));
 }
 
 static void add_mount(const char *proc, const char *client, int has_global_locks)

@@ -160,7 +160,7 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
         bytes > strlen(CAIRN_NOTIFY_PREFIX) && memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0;
     /* On NFS a message would overwrite the lines of other jobs. Unlocking stores it. */
     const bool is_locked = is_message && cairn_neighbours_may_append(console->err) &&
-                           cairn_neighbours_may_collide(console->err) &&
+                           cairn_appenders_may_collide(console->err) &&
                            cairn_append_lock(console->err, CAIRN_APPEND_LOCK_SECONDS);
 
     if (is_message && memmem(data, bytes, CAIRN_INEXACT_LABEL, strlen(CAIRN_INEXACT_LABEL)) != NULL) {

@@ -66,17 +66,17 @@ typedef struct cairn_run_options {
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;
     bool ignore_cpu_features;
-    bool new_lines;      /* output/pipe.h */
-    bool force;          /* resume although files have changed or are missing (restart/force.h) */
-    bool pause_clock;    /* the time of day leaves out the wait before a resume (restart/clock.h) */
-    bool is_resume;      /* the command is `cairn resume` */
-    bool cannot_pause;   /* a script: the launcher of its steps cannot pause them */
-    bool repeats_input;  /* `cairn resume`: the input is the copy that DIR has */
-    bool keeps_finished; /* a finished run is never started again */
-    const char *from;    /* --from PATH: a snapshot or a DIR, with which a new run begins */
-    uint64_t back_to;    /* --from N: the run in DIR goes back to this snapshot; 0: it does not */
-    double take_over;    /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
-    double unless_done;  /* do nothing if the run finished at this Unix time or later; < 0: unset */
+    bool new_lines, all_lines; /* output/pipe.h */
+    bool force;                /* resume although files have changed or are missing (restart/force.h) */
+    bool pause_clock;          /* the time of day leaves out the wait before a resume (restart/clock.h) */
+    bool is_resume;            /* the command is `cairn resume` */
+    bool cannot_pause;         /* a script: the launcher of its steps cannot pause them */
+    bool repeats_input;        /* `cairn resume`: the input is the copy that DIR has */
+    bool keeps_finished;       /* a finished run is never started again */
+    const char *from;          /* --from PATH: a snapshot or a DIR, with which a new run begins */
+    uint64_t back_to;          /* --from N: the run in DIR goes back to this snapshot; 0: it does not */
+    double take_over;          /* seconds to wait for another supervisor to leave DIR; 0: do not wait */
+    double unless_done;        /* do nothing if the run finished at this Unix time or later; < 0: unset */
     /* Is called when the run has finished, while DIR is still held; or NULL. */
     void (*free_finished)(const char *dir);
     /* Is called before a launch, once run.json has the run with this id; or NULL. */

@@ -8,6 +8,7 @@
 #include "command/supervisor/output/slot.h"
 #include "command/supervisor/output/step_logs.h"
 #include "command/supervisor/output/takeover.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/detour.h"
@@ -24,6 +25,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <float.h>
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -572,6 +574,8 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
                                        .step = options->kind.is_step ? options->dir : NULL};
     if (options->new_lines) {
         slot->setup.wish = CAIRN_PIPE_LOG;
+    } else if (options->all_lines) {
+        slot->setup.wish = CAIRN_PIPE_AGAIN;
     }
     if (slot->setup.only_grows) {
         read_request(slot, options->dir, i);
@@ -591,6 +595,47 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
 
     guard_messages(slot);
     return status;
+}
+
+/* The record of a stream's file, which the previous attempt has in `entry`, goes to this directory. */
+static cairn_status inherit_file(const cairn_run_options *options, cairn_rundir_entry entry, const char *directory,
+                                 cairn_error *error)
+{
+    char previous[CAIRN_PATH_BYTES];
+    char from[CAIRN_PATH_BYTES];
+    char to[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(previous, options->dir, options->attempts->previous_run, entry, NULL);
+    if (access(path_in(from, previous, RUNDIR_OUTPUT_FILE), F_OK) != 0) {
+        return CAIRN_OK;
+    }
+    if (cairn_make_directories(directory, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (rename(from, path_in(to, directory, RUNDIR_OUTPUT_FILE)) != 0) {
+        return cairn_fail_errno(error, errno, from, "rename");
+    }
+    return CAIRN_OK;
+}
+
+/* Each attempt of --own-restart is a new run, but `cairn resume` continues the files of the previous
+ * one. It also keeps its streams together or apart as they were, unless both go to one file now. */
+static cairn_status follow_attempt(const cairn_job_output *o, const char *directory, const char *errors,
+                                   const cairn_run_options *options, cairn_stream_layout *layout, cairn_error *error)
+{
+    const bool has_one_file =
+        cairn_output_fd_is_file(o->console->out) && cairn_output_fds_are_one(o->console->out, o->console->err);
+    char previous[CAIRN_PATH_BYTES];
+    cairn_stream_layout earlier;
+
+    (void)cairn_rundir_of_run(previous, options->dir, options->attempts->previous_run, RUNDIR_OUTPUT, NULL);
+    if (!has_one_file && cairn_stream_layout_read(previous, &earlier, NULL) == CAIRN_OK) {
+        layout->errors = earlier.errors;
+    }
+    if (inherit_file(options, RUNDIR_OUTPUT, directory, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return inherit_file(options, RUNDIR_ERRORS, errors, error);
 }
 
 static cairn_status open_streams(cairn_job_output *o, const char *directory, const cairn_run_options *options,
@@ -615,6 +660,10 @@ static cairn_status open_streams(cairn_job_output *o, const char *directory, con
     if (is_new) {
         layout = choose_layout(&options->streams, o->console);
         status = CAIRN_OK;
+    }
+    if (status == CAIRN_OK && options->is_resume && options->attempts != NULL &&
+        options->attempts->previous_run[0] != '\0') {
+        status = follow_attempt(o, directory, errors, options, &layout, error);
     }
     status = status == CAIRN_OK ? open_stream(o, 0, directory, options, is_new, error) : status;
     if (status == CAIRN_OK && layout.errors == CAIRN_ERRORS_APART) {

@@ -288,7 +288,13 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
 
 static void continue_by_own_files(const cairn_run *run)
 {
-    run->options->attempts->has_predecessor = true;
+    cairn_attempts *const attempts = run->options->attempts;
+
+    memcpy(attempts->previous_run, run->record->run, sizeof attempts->previous_run);
+    if (run->options->has_changed_mode) {
+        return;
+    }
+    attempts->has_predecessor = true;
     if (!run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "the unfinished run in %s has --own-restart: it begins again, with its files as they are",
@@ -460,7 +466,7 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
                             "%s holds an unfinished run with different %s and no snapshot; a new run starts", dir,
                             start.reason == CAIRN_START_OTHER_MODE ? "options" : "arguments");
     }
-    if (cairn_own_restart_follows(run->options, run->record) && !run->options->has_changed_mode) {
+    if (cairn_own_restart_follows(run->options, run->record)) {
         continue_by_own_files(run);
     }
     return begin(run, identity, facts, error);

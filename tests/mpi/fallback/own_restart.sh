@@ -37,6 +37,13 @@ stop_own() {
     expect_code 85 "$what"
 }
 
+# resume_by COMMAND...: that runs the line, and its output is discarded.
+resume_by() {
+    "${as_user[@]}" "$@" "exec $cairn resume $dir" >/dev/null 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
 # end_own WORD...: the starts have had these arguments.
 end_own() {
     let_pass end && finish
@@ -60,6 +67,18 @@ for form in --script '-n 2'; do
     begin_transparent "${words[@]}" -- "$train" a
     await_text "$work/starts" '^4 '
     end_own a a a a
+
+    begin_own "a resume into a device or on a terminal continues the file: $form" --own-restart "${words[@]}" -- "$train" a
+    await_text "$out" '^1 a'
+    stop_own
+    give "$out"
+    resume_by sh -c
+    await_text "$work/starts" '^2 '
+    stop_own
+    resume_by script /dev/null -qec
+    await_text "$work/starts" '^3 '
+    end_own a a a
+    expect_lines "$out" "$what" '1 a' '2 a' '3 a'
 
     begin_own "--resume-with implies it: $form" --resume-with "'b c'" "${words[@]}" -- "$train" a
     kill_program 0

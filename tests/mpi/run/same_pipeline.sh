@@ -5,7 +5,7 @@
 in_memory=yes
 # shellcheck source=tests/mpi/run/runs.bash
 . "$(dirname "$0")/runs.bash"
-doubt='warning: .*cannot tell whether its reader has kept the earlier ones. If it has, add --new-lines'
+doubt='cannot tell whether its reader has kept the earlier lines. Add --new-lines .* or --all-lines'
 
 # new_run WHAT: ./count prints "line N" once the file N exists, and ends when `end` does. These files
 # lie where no rollback changes them. The lines use $job for the command.
@@ -52,6 +52,14 @@ last_leg() {
     begin_line "$1"
     finish
     expect_code "${2:-0}" "$what: $1"
+}
+
+# refused LINE: Cairn cannot tell what its reader has kept, so nothing runs.
+refused() {
+    begin_line "$1"
+    finish
+    expect_code 66 "$what: $1"
+    expect_count "$err" "$doubt" 1
 }
 
 # expect_numbered_lines FILE [FIRST]: it has each line from that one on once, apart from Cairn's
@@ -170,18 +178,19 @@ sys.stdout.write(ours.makefile().read())
 sys.exit(command.wait())
 END
 
-new_run "where it cannot be told, only the new lines come, and the run is not exact"
+new_run "where it cannot be told, the user must choose"
 leg 'cairn $job | gzip >out.gz'
 leg "python3 $room/sockets.py pair cairn \$job >all"
 expect_quiet all
-leg "python3 $room/sockets.py server cairn \$job >rest"
-expect_numbered_lines rest "$printed"
-expect_count "$err" "$doubt" 1
+touch "$room/state/end" # a start that is not refused must not wait
+refused "python3 $room/sockets.py server cairn \$job >rest"
 # Like sshd, this reader hides its descriptors: 4 is PR_SET_DUMPABLE.
 hidden='import ctypes, sys; ctypes.CDLL(None).prctl(4, 0, 0, 0, 0); sys.stdout.write(sys.stdin.read())'
-leg "cairn \$job | python3 -c '$hidden' >rest"
-expect_numbered_lines rest "$printed"
-expect_count "$err" "$doubt" 1
+refused "cairn \$job | python3 -c '$hidden' >rest"
+refused 'cairn $job | gzip >>out.gz'
+rm "$room/state/end"
+leg "cairn --all-lines \$job | python3 -c '$hidden' >all"
+expect_quiet all
 if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/dev/null; then
     leg "unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal &&
         exec unshare --map-user=\$0 --map-group=\$1 python3 $room/sockets.py /run/systemd/journal/stdout cairn \$job' \
@@ -190,7 +199,7 @@ if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/
 else
     left_out "no user namespace: the socket of systemd's journal"
 fi
-last_leg 'cairn $job | gzip >>out.gz' 88
+last_leg 'SLURM_JOB_ID=1 cairn $job | gzip >>out.gz' 88 # a batch job goes on
 [ "$(gzip -dc "$work/out.gz")" = "line 1"$'\n'"line $printed" ] || fail "$what: out.gz has got earlier lines"
 cp "$(sed -n 's/.*NOT EXACT: .* only the new lines .*the exact output is in //p' "$err")" "$work/named"
 expect_numbered_lines named
@@ -226,8 +235,8 @@ new_run "the lines of an earlier run are not taken for this one's"
 echo 'line 1' >"$work/log" && give "$work/log"
 leg 'cairn $job | cat'
 expect_text "$work/cairn-count/log/mpirun.log" 'To resume: repeat the whole line' "$what"
-last_leg 'cairn $job | cat >>log' 88
-expect_count "$err" "$doubt" 1
+touch "$room/state/end"
+refused 'cairn $job | cat >>log'
 
 new_run "a reader that leaves a resumed run does not end it"
 leg 'cairn $job | cat'

@@ -117,7 +117,7 @@ static void choose_passed(rehearse_settings *settings)
         if (has_name(item, CAIRN_ARGV("interval", "local", "mtbf", "keep", "final-snapshot", "final-from", "restarts",
                                       "spares", "copies", "survive", "kill", "start-over", "other-input", "grace",
                                       "obey-stop", "take-over", "unless-done", "costs", "resume-with", "own-restart",
-                                      "undo-files", "new-lines"))) {
+                                      "undo-files", "new-lines", "all-lines"))) {
             (void)cairn_text_append(unused, sizeof unused, " --%.*s", (int)strcspn(item, "="), item);
         } else if (!has_name(item, CAIRN_ARGV("at", "until", "time", "restart-ranks", "ignore", "ignore-lines",
                                               "keep-files", "json", "dir", "quiet"))) {

@@ -49,9 +49,9 @@ const cairn_usage_row *run_find_option(const char *option)
 
 bool run_is_one_time(const cairn_usage_row *row)
 {
-    return has_any_name(row->name, CAIRN_ARGV("dir", "start-over", "other-input", "new-lines", "force", "from",
-                                              "from-finished", "kill", "quiet", "obey-stop", "take-over", "unless-done",
-                                              "ignore-cpu-features", "verbose"));
+    return has_any_name(row->name, CAIRN_ARGV("dir", "start-over", "other-input", "new-lines", "all-lines", "force",
+                                              "from", "from-finished", "kill", "quiet", "obey-stop", "take-over",
+                                              "unless-done", "ignore-cpu-features", "verbose"));
 }
 
 bool run_is_search_path(const char *variable)

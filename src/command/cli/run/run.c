@@ -438,6 +438,9 @@ static int check_transparent(command_line *line)
     if (options->pause_clock && !options->kind.saves_processes) {
         return REFUSE("--pause-clock is for --transparent");
     }
+    if (options->new_lines && options->all_lines) {
+        return REFUSE("--new-lines and --all-lines contradict each other: choose one");
+    }
     if (options->close_connections && !options->kind.saves_processes) {
         return REFUSE("--close-connections is for --transparent");
     }

@@ -60,6 +60,9 @@ static const cairn_usage_row rows[] = {
     FLAG("new-lines", new_lines,
          "the reader of the output pipe keeps the lines of earlier starts, as the log of a container does, so give it "
          "only the new ones. If Cairn itself is killed, the last of them may come twice"),
+    FLAG("all-lines", all_lines,
+         "the reader of the output pipe has kept nothing, as with `ssh HOST cairn ./job >out`, so give it the lines of "
+         "earlier starts again"),
     FLAG("force", force,
          "resume although something else has changed or removed files of the job. Each such file gets a warning, and "
          "the results may be wrong. Also roll back the files that the job has finished while it could not be saved"),

@@ -3,9 +3,11 @@
 #include "command/supervisor/output/consumers.h"
 #include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/rewind.h"
+#include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -102,8 +104,19 @@ cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_
     /* After a failure with nothing to resume, the next attempt shows all its lines anyway. */
     const bool has_earlier =
         (d->was_stale || !cairn_destination_is_unused(d)) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
-    const earlier_lines lines =
-        wish != CAIRN_PIPE_ALL_LINES || !has_earlier || pipe == record.pipe ? ARE_THERE : look_for_earlier_lines(d);
+    earlier_lines lines = ARE_THERE;
+
+    if (has_earlier && pipe != record.pipe && wish == CAIRN_PIPE_AGAIN) {
+        lines = ARE_MISSING;
+    } else if (has_earlier && pipe != record.pipe && wish == CAIRN_PIPE_ALL_LINES) {
+        lines = look_for_earlier_lines(d);
+    }
+    if (lines == ARE_IN_DOUBT && !isatty(d->fd) && !d->is_forced && !cairn_scheduler_has_job()) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s goes to a pipe, and Cairn cannot tell whether its reader has kept the earlier lines. Add "
+                          "--new-lines if it has, or --all-lines to print them again",
+                          d->name);
+    }
     const cairn_status status =
         lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
 
@@ -115,7 +128,7 @@ cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_
         }
     }
     d->may_lack_earlier = lines == ARE_IN_DOUBT;
-    d->repeats_earlier = lines == ARE_MISSING;
+    d->repeats_earlier = lines == ARE_MISSING && wish != CAIRN_PIPE_AGAIN;
     if (status == CAIRN_OK) {
         cairn_output_file_note_pipe(path, d->may_lack_earlier ? 0 : pipe);
     }

@@ -16,9 +16,10 @@
 
 /* What the attempts of one process pass on to each other. It starts as all zeros. */
 typedef struct cairn_attempts {
-    bool has_predecessor; /* the present one continues an attempt that was interrupted */
-    uint32_t failures;    /* in a row */
-    cairn_nodelist lost;  /* hosts; the caller frees them */
+    bool has_predecessor;               /* the present one continues an attempt that was interrupted */
+    uint32_t failures;                  /* in a row */
+    char previous_run[CAIRN_RUN_BYTES]; /* the id of the attempt before this one, or "" */
+    cairn_nodelist lost;                /* hosts; the caller frees them */
 } cairn_attempts;
 
 /* Whether the run in DIR, which may be NULL, is an interrupted attempt of this command. */
