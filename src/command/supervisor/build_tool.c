@@ -1,6 +1,7 @@
 #include "command/supervisor/build_tool.h"
 
 #include "command/supervisor/waiter.h"
+#include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/proc.h"
@@ -13,10 +14,12 @@
 
 #define MAKES        CAIRN_ARGV("make", "gmake")
 #define OTHER_TOOLS  CAIRN_ARGV("ninja", "ninja-build", "snakemake")
+#define SHELLS       CAIRN_ARGV("sh", "dash", "bash")
 #define NAMING_WORDS 3   /* as in `python -m snakemake` */
 #define OF_SIGNAL    128 /* is added to its number in an exit status */
 
 static bool has_tool, has_make, is_child_of_make, has_own_status;
+static pid_t recipe_shell; /* between make and this process, or 0 */
 
 static bool runs_one_of(pid_t process, unsigned words, const char *const *names)
 {
@@ -33,12 +36,47 @@ static bool runs_one_of(pid_t process, unsigned words, const char *const *names)
     return is_found;
 }
 
+/* Whether a shell's line has only redirections and `&&`, so that it ends with the first failure. */
+static bool ends_at_failure(const char *line)
+{
+    for (const char *at = line; *at != '\0'; at++) {
+        if (cairn_starts_with(at, "&&") || cairn_starts_with(at, ">&") || cairn_starts_with(at, "\\\n")) {
+            at++;
+        } else if (strchr(";&|!(`\n", *at) != NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether it is a shell that make has started for such a line. */
+static bool only_passes_status(pid_t process)
+{
+    if (!runs_one_of(process, 1, SHELLS) || !runs_one_of(cairn_proc_parent(process), 1, MAKES)) {
+        return false;
+    }
+    size_t bytes = 0;
+    char *const words = cairn_proc_read(process, "cmdline", &bytes);
+    const char *option = "";
+    const char *last = "";
+
+    for (size_t at = 0; words != NULL && at < bytes; at += strlen(words + at) + 1) {
+        option = last;
+        last = words + at;
+    }
+    const bool passes = option[0] == '-' && strchr(option, 'c') != NULL && ends_at_failure(last);
+
+    free(words);
+    return passes;
+}
+
 void cairn_build_tool_find(void)
 {
     if (cairn_waiter_has_begun()) { /* the job starts again in another mode */
         return;
     }
     is_child_of_make = runs_one_of(getppid(), 1, MAKES);
+    recipe_shell = only_passes_status(getppid()) ? getppid() : 0;
     for (pid_t ancestor = getppid(); ancestor > 0 && !has_make; ancestor = cairn_proc_parent(ancestor)) {
         has_make = runs_one_of(ancestor, 1, MAKES);
         has_tool = has_tool || has_make || runs_one_of(ancestor, NAMING_WORDS, OTHER_TOOLS);
@@ -69,7 +107,12 @@ void cairn_build_tool_exit(int status)
 {
     const bool is_of_signal = status > OF_SIGNAL && status <= OF_SIGNAL + SIGTERM;
 
-    if (is_child_of_make && status > 0 && (is_of_signal || !has_own_status)) {
+    if (status <= 0 || (has_own_status && !is_of_signal)) {
+        return;
+    }
+    if (is_child_of_make) {
         cairn_waiter_die_of(is_of_signal ? status - OF_SIGNAL : SIGTERM);
+    } else if (recipe_shell != 0 && cairn_proc_parent(cairn_waiter_command()) == recipe_shell) {
+        (void)kill(recipe_shell, SIGTERM);
     }
 }

@@ -19,7 +19,8 @@ void cairn_build_tool_note_stop(const char *dir, int signal);
 void cairn_build_tool_note_end(cairn_console *console, const char *dir, int status, bool is_own);
 
 /* make deletes the target of a command that has died of a signal, and keeps that of one that exits.
- * So if make is the parent, this returns only if the status is 0, or the job has exited with it. */
+ * So if make is the parent, this returns only if the status is 0, or the job has exited with it.
+ * A shell between the two gets the signal instead, if it would only pass the failure on. */
 void cairn_build_tool_exit(int status);
 
 #endif

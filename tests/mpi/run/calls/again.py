@@ -76,8 +76,8 @@ class Case:
     def line(self, prefix, directory):
         before, program = self.job
         command = f"{prefix}{before}{directory}/{program}"
-        if self.recipe:  # Without exec, a shell may stand between the tool and a command that it redirects.
-            return ("exec " if ">" in self.recipe else "") + self.recipe.format(command)
+        if self.recipe:
+            return self.recipe.format(command)
         return self.output.format(self.input.format(f"{command} result"))
 
     def start(self, prefix, directory=".", **variables):
@@ -92,7 +92,7 @@ class Case:
             Path("../Makefile").write_text(f"result:\n\t{line}\n")
             command = ["make", "-s", "-f", "../Makefile"]
         elif self.caller == "rule of ninja":
-            Path("../build.ninja").write_text(f"builddir=.ninja\nrule run\n command=exec {line.removeprefix('exec ')}\n"
+            Path("../build.ninja").write_text(f"builddir=.ninja\nrule run\n command=exec {line}\n"
                                               "build result: run\n")
             command = ["sh", "-c", "exec ninja -f ../build.ninja >&2"]
         elif self.caller == "subprocess.run":
