@@ -7,13 +7,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #define CHUNK_BYTES 16384
 
 typedef struct joiner {
     cairn_destination *d;
     const char *label;
-    char temporary[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     int fd;
     cairn_output_position *copied; /* of each rank */
     cairn_pack text;
@@ -41,7 +42,7 @@ static cairn_status copy_lines(joiner *j, uint32_t rank, uint64_t lines, cairn_e
         cairn_pattern_label(&j->text, j->label, rank, chunk, bytes, at->column == 0);
         cairn_output_advance(at, chunk, bytes);
         if (!cairn_pack_ok(&j->text) || !cairn_write_all(j->fd, j->text.data, j->text.bytes)) {
-            status = cairn_fail_errno(error, errno, j->temporary, "write");
+            status = cairn_fail_errno(error, errno, j->path, "write");
         }
     }
     cairn_close(&fd);
@@ -77,15 +78,31 @@ cairn_status cairn_exact_write(cairn_destination *d, const char *label, const ch
     char parent[CAIRN_PATH_BYTES];
     joiner j = {.d = d, .label = label, .fd = -1, .copied = calloc(d->count, sizeof *j.copied)};
 
-    (void)cairn_path_format(j.temporary, NULL, "%s.tmp", path);
-    if (j.copied == NULL || (j.fd = open(j.temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0) {
-        (void)cairn_fail_errno(error, errno, j.temporary, "create");
+    (void)cairn_path_format(j.path, NULL, "%s.tmp", path);
+    if (j.copied == NULL || (j.fd = open(j.path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600)) < 0) {
+        (void)cairn_fail_errno(error, errno, j.path, "create");
         free(j.copied);
         return CAIRN_E_IO;
     }
-    const cairn_status status = cairn_publish_file(j.fd, j.temporary, path, join(&j, error), error);
+    const cairn_status status = cairn_publish_file(j.fd, j.path, path, join(&j, error), error);
 
     free(j.copied);
     free(j.text.data);
     return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(parent, path), error) : status;
+}
+
+cairn_status cairn_exact_refill(cairn_destination *d, const char *label, cairn_error *error)
+{
+    joiner j = {.d = d, .label = label, .fd = d->fd, .copied = calloc(d->count, sizeof *j.copied)};
+    cairn_status status = CAIRN_OK;
+
+    (void)cairn_path_format(j.path, NULL, "%s", d->name);
+    if (j.copied == NULL || ftruncate(d->fd, 0) != 0 || lseek(d->fd, 0, SEEK_SET) != 0) {
+        status = cairn_fail_errno(error, errno, d->name, "empty");
+    } else {
+        status = join(&j, error);
+    }
+    free(j.copied);
+    free(j.text.data);
+    return status;
 }

@@ -1,11 +1,12 @@
-/* Joins the ranks' files of a step into one that outlives them. */
+/* Joins the ranks' files into one. The lines keep the order in which they were shown. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_EXACT_H
 #define CAIRN_SUPERVISOR_OUTPUT_EXACT_H
 
 #include "command/supervisor/output/destination.h"
 
-/* Replaces the file at `path` durably. The lines keep the order in which they were shown. `label`
- * may be NULL. */
+/* Replaces the file at `path` durably. `label` may be NULL. */
 cairn_status cairn_exact_write(cairn_destination *d, const char *label, const char *path, cairn_error *error);
+/* Replaces the contents of the destination's own file, which its pieces then no longer describe. */
+cairn_status cairn_exact_refill(cairn_destination *d, const char *label, cairn_error *error);
 
 #endif

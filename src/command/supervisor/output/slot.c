@@ -99,6 +99,41 @@ static bool has_lost_text(cairn_destination *d)
     return has_lost;
 }
 
+/* The job has written on at its position, so the file begins with a hole, or with the message of the
+ * start that has emptied it. Any other text is somebody's own, and so is a file of `>>` that was rotated. */
+static bool may_refill(const cairn_destination *d)
+{
+    static const char message[] = "cairn:";
+    char head[sizeof message] = "";
+    int fd = cairn_output_fd_reopen(d->fd);
+    const bool is_read = cairn_pread_all(fd, head, sizeof head - 1, 0) >= 0;
+    const bool has_exact_copy = !d->has_damaged_source && !cairn_destination_lacks_copy(d) &&
+                                (cairn_destination_flags(d) & CAIRN_READER_IS_MIXED) == 0;
+
+    cairn_close(&fd);
+    if (!is_read || cairn_output_fd_appends(d->fd) || !has_exact_copy) {
+        return false;
+    }
+    return head[0] == '\0' || (d->has_errors && strcmp(head, message) == 0);
+}
+
+static void refill(const cairn_output_slot *slot)
+{
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+    cairn_error failure;
+    char text[sizeof failure.text + 100];
+
+    if (cairn_exact_refill(d, slot->setup.label, &failure) != CAIRN_OK) {
+        (void)snprintf(text, sizeof text, "was emptied by something else, and cannot be written again: %s",
+                       failure.text);
+        cairn_destination_record_inexact(d, text);
+    } else if (!slot->is_quiet) {
+        cairn_console_print(slot->setup.console, CAIRN_NOTE,
+                            "something else has emptied the file of %s, which has got all lines again",
+                            slot->setup.name);
+    }
+}
+
 /* Nothing is wrong with lines that a device such as /dev/null has discarded. */
 static bool differs(const cairn_destination *d)
 {
@@ -142,6 +177,10 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, 
         cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s " DIFFERS "; the exact output is in %s",
                             slot->setup.name, name_ranks(slot, path));
     } else if (!differs(d) && has_lost_text(d)) {
+        if (!has_failed && may_refill(d)) {
+            refill(slot);
+            return CAIRN_OK;
+        }
         if (cairn_destination_lacks_copy(d) && !d->is_forced) {
             return cairn_fail(error, CAIRN_E_MISMATCH,
                               "%s is not exact, and its copy was dropped when the disk was nearly full: something "

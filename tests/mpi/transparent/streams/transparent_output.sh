@@ -232,14 +232,20 @@ await_text "$err" 'restarted from'
 stop_by USR2
 expect_text "$err" 'The pipe gets only new lines.*/output$' "a resume into a pipe"
 
-echo "- a file that is emptied during the run gets a warning"
-start "$talk >result"
-await "the output" grep -qs line "$work/result"
-: >"$work/result"
-touch "$work/done"
-finish
-expect_code 0 "an emptied file"
-expect_text "$err" 'warning: something else has emptied .* the exact output is in' "an emptied file"
+for form in './twice >result' 'mpirun -n 1 ./twice >result 2>&1'; do
+    echo "- a file that a refused second start has emptied gets its lines back: $form"
+    fresh
+    write_program twice <<<'echo first; gate go; echo second'
+    start "--dir $dir $form"
+    await_text "$work/result" first
+    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null
+    "${as_user[@]}" sh -c "cd $work && $cairn --dir $dir $form" 2>/dev/null </dev/null
+    touch "$room/state/go"
+    finish
+    expect_code 0 "$form"
+    grep -av '^cairn: ' "$work/result" >"$work/stdout"
+    expect_file stdout "$form" first second
+done
 
 echo "- equal lines do not hide that the file was emptied, and the large copy stays"
 fresh
