@@ -34,4 +34,9 @@ static const char released_listing_row[] = "\n"
                                            "3 y 10 0 0 7439038e86af362b4526f178acf54b11 0 "
                                            "b136396100000000 0 0 18f8cd345ce494d7 1 180 ./ #7e6f4b32\n";
 
+/* The link has led to c1. */
+static const char released_link_row[] = "\n"
+                                        "3 b 2 1799415208052670380 0 d7d3010b643ca5298ea6ff26c9a95602 0 "
+                                        "c2e9693d00000000 0 1 18f8ce997813392c 8 0 current@ current #869d4aa2\n";
+
 #endif

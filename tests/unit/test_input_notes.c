@@ -184,6 +184,17 @@ static void reads_a_counted_row(void)
     end();
 }
 
+static void reads_the_row_of_a_link(void)
+{
+    begin();
+    put(notes.path, released_link_row, strlen(released_link_row));
+    CU_ASSERT_EQUAL(symlink("c1", "current"), 0);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    CU_ASSERT(unlink("current") == 0 && symlink("c2", "current") == 0);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 1);
+    end();
+}
+
 static void finds_the_copy_of_a_released_listing(void)
 {
     cairn_input_note row = {.kind = CAIRN_NOTED_LISTING};
@@ -325,6 +336,7 @@ UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_m
           {"reads the rows of an output", reads_the_rows_of_an_output}, {"reads a counted row", reads_a_counted_row},
           {"finds the copy of a released listing", finds_the_copy_of_a_released_listing},
           {"only a closed output is compared", only_a_closed_output_is_compared},
+          {"reads the row of a link", reads_the_row_of_a_link},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},
           {"a torn line spoils no other", a_torn_line_spoils_no_other},

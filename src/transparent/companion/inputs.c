@@ -13,6 +13,8 @@
  * after each cut, and digests the large files. Python's packages outside the working directory are left
  * to the first and the last rank, which skip those that their host has noted already.
  *
+ * The thread also notes the symbolic links that the program has resolved without an open.
+ *
  * A small input that is open for writing too gets no guard in the journal until the rank writes it,
  * so that the user can save it again without making a rollback fail. */
 #include "transparent/companion/inputs.h"
@@ -36,11 +38,13 @@
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
+#include "transparent/companion/followed.h"
 #include "transparent/companion/relisting.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/store/disk.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <linux/futex.h>
 #include <stdio.h>
@@ -58,7 +62,8 @@
 typedef enum report {
     REPORT_SEEN = 1,      /* the journal may have counted the open */
     REPORT_UNCOUNTED = 2, /* it has not */
-    REPORT_LARGE = 4      /* it has, and the digest is still to be taken */
+    REPORT_LARGE = 4,     /* it has, and the digest is still to be taken */
+    REPORT_FOLLOWED = 8   /* the path was only resolved */
 } report;
 
 typedef struct opened_file {
@@ -93,13 +98,15 @@ struct cairn_inputs {
     jn_table packages;         /* the rows of packages that this host had when the rank came to its first */
     bool has_packages;
     uint64_t packages_noted; /* the attempt of its last PACKAGES row, plus 1 */
-    atomic_uint waiters;     /* for `examining`, which the thread leaves to them */
+    jn_table followed;       /* the paths that were searched for links after the cut of this attempt */
+    uint64_t followed_attempt;
+    atomic_uint waiters; /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
     jn_table written, appended, decks; /* names */
     jn_table rewritten;                /* those of `written` that existed before */
-    jn_table fresh;                    /* the names that were written since the last cut */
+    jn_table fresh, fresh_trees;       /* the names that were written since the last cut, and moved directories */
     jn_table modes, inodes;            /* the names of such rows */
     jn_table seen;                     /* the reports of each path that were queued since the last cut */
     jn_table counted;                  /* names that have had such a read since the rollback */
@@ -188,6 +195,12 @@ static bool is_written(const cairn_inputs *inputs, const char *name)
     return covers(&inputs->written, name);
 }
 
+/* Whether a rollback to the last cut takes back what the rank has done to the file. */
+static bool is_fresh(const cairn_inputs *inputs, const char *name)
+{
+    return contains(&inputs->fresh, name, strlen(name)) || covers(&inputs->fresh_trees, name);
+}
+
 static void read_foreign(cairn_inputs *inputs)
 {
     cairn_input_list *const list = &inputs->foreign;
@@ -246,8 +259,9 @@ bool cairn_inputs_have_conflict(const cairn_inputs *inputs)
 
 /* A file that exists may have a note as an input, so this one must be stored before the change. If
  * that fails, the next snapshot reports it. */
-void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists)
+void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, cairn_change_kind kind)
 {
+    const bool exists = kind != CAIRN_CHANGE_CREATES;
     char buffer[CAIRN_PATH_BYTES];
     const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
 
@@ -258,9 +272,7 @@ void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists
                              path);
     }
     (void)pthread_mutex_lock(&inputs->lock);
-    if (!covers(&inputs->fresh, name)) {
-        insert(&inputs->fresh, name);
-    }
+    insert(kind == CAIRN_CHANGE_MOVES_TREE ? &inputs->fresh_trees : &inputs->fresh, name);
     if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
         insert(&inputs->written, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
@@ -384,16 +396,25 @@ static dev_t device_of(const char *path)
     return stat(path, &about) == 0 ? about.st_dev : 0;
 }
 
-/* A file outside the working directory may be one that other hosts lack, or that ends with the
- * batch job. A temporary directory that holds the working directory is no such place. */
-static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_note *note)
+/* Whether the file may end with the batch job. A temporary directory that holds the working directory is
+ * no such place. */
+static bool is_temporary(const cairn_inputs *inputs, const char *path)
 {
     const char *const places[] = {"/tmp", "/var/tmp", "/dev/shm", getenv("TMPDIR")};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(places) && places[i] != NULL; i++) {
         if (cairn_path_is_within(path, places[i]) && !cairn_path_is_within(inputs->notes.workdir, places[i])) {
-            note->kind = CAIRN_NOTED_TEMPORARY;
+            return true;
         }
+    }
+    return false;
+}
+
+/* A file outside the working directory may also be one that other hosts lack. */
+static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_note *note)
+{
+    if (is_temporary(inputs, path)) {
+        note->kind = CAIRN_NOTED_TEMPORARY;
     }
     if (device_of(path) != inputs->dir_device && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL) {
         char journal[CAIRN_PATH_BYTES];
@@ -469,7 +490,7 @@ static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time, repor
         inputs->notes.lines.failed = true;
         return;
     }
-    set_value(&inputs->seen, path, earlier | why | REPORT_SEEN);
+    set_value(&inputs->seen, path, earlier | why | (why != REPORT_FOLLOWED ? REPORT_SEEN : 0));
     inputs->queue[inputs->count++] = (opened_file){copy, time, inputs->reader.attempt, why};
 }
 
@@ -578,7 +599,7 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
         read = cairn_pending_last(&inputs->pending, name);
         read = read != NULL ? read : cairn_pending_last(&inputs->pending, target);
     }
-    const bool is_given = read != NULL && read->is_given && !covers(&inputs->fresh, read->row.target);
+    const bool is_given = read != NULL && read->is_given && !is_fresh(inputs, read->row.target);
     (void)pthread_mutex_unlock(&inputs->lock);
 
     if (!is_given || is_unchanged(inputs, read)) {
@@ -596,8 +617,8 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
 
 /* ---------------------------------------------------------------- listings */
 
-/* The path ends with a slash. The devices of another host have other names. */
-static bool is_users_directory(const cairn_inputs *inputs, const char *path)
+/* The path of a directory ends with a slash. The devices of another host have other names. */
+static bool is_of_user(const cairn_inputs *inputs, const char *path)
 {
     const char *const workdir = inputs->notes.workdir;
 
@@ -737,7 +758,7 @@ bool cairn_inputs_note_listing(cairn_inputs *inputs, const char *directory, cair
     char name[CAIRN_PATH_BYTES];
 
     if (cairn_path_format(path, NULL, "%s/", directory[1] != '\0' ? directory : "") == CAIRN_OK &&
-        is_users_directory(inputs, path)) {
+        is_of_user(inputs, path)) {
         count_listing(inputs, directory, cairn_listing_name(&inputs->notes, path, name), edit);
     }
     (void)pthread_mutex_lock(&inputs->lock);
@@ -810,12 +831,12 @@ static report count_read(cairn_inputs *inputs, const char *path, cairn_input_not
     return is_small ? REPORT_SEEN : REPORT_LARGE;
 }
 
-cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes)
+static cairn_read_answer note_read(cairn_inputs *inputs, const char *path, uint64_t way)
 {
+    const bool executes = way == CAIRN_WAY_EXECUTED;
     char source[CAIRN_PATH_BYTES];
     char paths[2][CAIRN_PATH_BYTES];
-    cairn_input_note note = {.kind = CAIRN_NOTED_READ,
-                             .origin.way = CAIRN_WAY_COUNTED | (executes ? CAIRN_WAY_EXECUTED : 0U)};
+    cairn_input_note note = {.kind = CAIRN_NOTED_READ, .origin.way = CAIRN_WAY_COUNTED | way};
 
     if (cairn_place_is_system(inputs->notes.workdir, path)) {
         return CAIRN_READ_GOES_ON;
@@ -828,7 +849,7 @@ cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path,
         return CAIRN_READ_GOES_ON;
     }
     (void)pthread_mutex_lock(&inputs->lock);
-    const bool rolls_back = covers(&inputs->fresh, note.target);
+    const bool rolls_back = is_fresh(inputs, note.target);
     cairn_pending_read *read = rolls_back ? NULL : find_pending(inputs, note.name, note.target);
     const bool is_counted = !rolls_back && (may_count(inputs, note.name) || read != NULL);
     const bool has_enough = inputs->count_of_all >= COUNTED_MAX;
@@ -846,6 +867,17 @@ cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path,
     }
     leave_to_thread(inputs, path, is_counted ? count_read(inputs, paths[1], note, read) : REPORT_UNCOUNTED);
     return has_enough ? CAIRN_READ_IS_ENOUGH : CAIRN_READ_GOES_ON;
+}
+
+cairn_read_answer cairn_inputs_note_read(cairn_inputs *inputs, const char *path, bool executes)
+{
+    return note_read(inputs, path, executes ? CAIRN_WAY_EXECUTED : 0U);
+}
+
+/* The next cairn_inputs_check ends a program that must halt. */
+void cairn_inputs_note_link(cairn_inputs *inputs, const char *path)
+{
+    (void)note_read(inputs, path, CAIRN_WAY_UNOPENED);
 }
 
 /* ---------------------------------------------------------------- reads that the thread notes */
@@ -913,6 +945,20 @@ static void measure_large(cairn_inputs *inputs, const char *path, cairn_input_no
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
+static cairn_note_origin origin_of(const cairn_inputs *inputs, const opened_file *file)
+{
+    return (cairn_note_origin){.writer = inputs->reader.writer,
+                               .step = inputs->reader.step,
+                               .attempt = file->attempt,
+                               .time_ns = cairn_wall_ns()};
+}
+
+/* A time in the future only shows that a file server has another clock. */
+static bool is_overtaken(const opened_file *file, const cairn_file_facts *facts)
+{
+    return file->time != 0 && facts->modified_ns > file->time && facts->modified_ns <= cairn_wall_ns();
+}
+
 /* A row that is not counted stands for all reads of the file until the next cut. `repeated` may be NULL. */
 static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_note note, opened_file file,
                            const cairn_pending_read *repeated)
@@ -920,8 +966,7 @@ static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_n
     if (!describe(inputs, path, &note)) {
         return;
     }
-    /* A time in the future only shows that a file server has another clock. */
-    if (file.time != 0 && note.facts.modified_ns > file.time && note.facts.modified_ns <= cairn_wall_ns()) {
+    if (is_overtaken(&file, &note.facts)) {
         note.kind = CAIRN_NOTED_OVERTAKEN;
     }
     /* Of an overtaken one, the program has got the earlier bytes. A row after a misread would make the
@@ -930,10 +975,7 @@ static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_n
         !confirm(inputs, repeated)) {
         return;
     }
-    note.origin = (cairn_note_origin){.writer = inputs->reader.writer,
-                                      .step = inputs->reader.step,
-                                      .attempt = file.attempt,
-                                      .time_ns = cairn_wall_ns()};
+    note.origin = origin_of(inputs, &file);
     if (note.name[0] == '/') {
         set_place(inputs, path, &note);
     }
@@ -943,6 +985,115 @@ static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_n
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
+/* The real path that a file has had, as far as its directories still tell. */
+static const char *find_former_path(const char *path, char former[static CAIRN_PATH_BYTES])
+{
+    char above[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(above, NULL, "%s", path);
+    for (char *slash = strrchr(above, '/'); slash != NULL && slash != above; slash = strrchr(above, '/')) {
+        *slash = '\0';
+        if (realpath(above, former) != NULL) {
+            return cairn_path_join(former, former, path + strlen(above) + 1);
+        }
+    }
+    return path;
+}
+
+/* The file was removed between its open and this look. Outside the working directory, files of other
+ * programs come and go all the time. */
+static void note_vanished(cairn_inputs *inputs, opened_file file)
+{
+    char former[CAIRN_PATH_BYTES];
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const path = find_former_path(file.path, former);
+    const char *const name = cairn_input_name_given(&inputs->notes, path, buffer);
+
+    if (name == NULL || name[0] == '/' || !is_of_user(inputs, path) ||
+        cairn_place_is_cache(inputs->notes.workdir, path)) {
+        return;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (!is_written(inputs, name) && !inputs->has_misread) {
+        cairn_input_notes_add(
+            &inputs->notes,
+            &(cairn_input_note){.kind = CAIRN_NOTED_OVERTAKEN, .name = name, .origin = origin_of(inputs, &file)});
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* The other links say where things are on this host or in this allocation: those of the administrator,
+ * those on the way to the working directory, and those to a temporary place. */
+static bool is_users_link(const cairn_inputs *inputs, const char *link)
+{
+    const char *const workdir = inputs->notes.workdir;
+    char real[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (!is_of_user(inputs, link) || is_temporary(inputs, link) || lstat(link, &about) != 0) {
+        return false;
+    }
+    if (about.st_uid == 0 && geteuid() != 0 && !cairn_path_is_within(link, workdir)) {
+        return false;
+    }
+    return realpath(link, real) == NULL || !(cairn_path_is_within(workdir, real) || is_temporary(inputs, real));
+}
+
+typedef struct resolution {
+    cairn_inputs *inputs;
+    opened_file file;
+} resolution;
+
+static void note_followed(void *context, const char *link)
+{
+    const resolution *const r = context;
+    cairn_inputs *const inputs = r->inputs;
+    char name[CAIRN_PATH_BYTES];
+    char target[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    cairn_input_note note = {.kind = CAIRN_NOTED_FOLLOWED,
+                             .name = name,
+                             .target = cairn_input_name_of(&inputs->notes, link, target),
+                             .origin = origin_of(inputs, &r->file)};
+
+    if (!is_users_link(inputs, link) || cairn_facts_measure_link(link, &note.facts) != 0 ||
+        cairn_path_format(name, NULL, "%s@", note.target) != CAIRN_OK) {
+        return;
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    const bool is_own = is_written(inputs, note.target);
+    const cairn_pending_read *const repeated = cairn_pending_next(&inputs->pending, name);
+    (void)pthread_mutex_unlock(&inputs->lock);
+
+    if (is_own) {
+        return;
+    }
+    if (is_overtaken(&r->file, &note.facts)) { /* its earlier text is unknown, unless it was read before */
+        note.facts = repeated != NULL ? repeated->row.facts : (cairn_file_facts){0};
+    }
+    if (repeated != NULL && !cairn_digest_equal(repeated->row.facts.digest, note.facts.digest) &&
+        !confirm(inputs, repeated)) {
+        return;
+    }
+    note.origin.way = CAIRN_WAY_UNOPENED;
+    if (name[0] == '/') {
+        set_place(inputs, cairn_path_parent(parent, link), &note);
+    }
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_pending_drop(&inputs->pending, name);
+    cairn_input_notes_add(&inputs->notes, &note);
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+static void examine_links(cairn_inputs *inputs, opened_file file)
+{
+    if (inputs->followed_attempt != file.attempt) {
+        inputs->followed_attempt = file.attempt;
+        clear(&inputs->followed);
+    }
+    cairn_followed_each(&inputs->followed, file.path, note_followed, &(resolution){inputs, file});
+}
+
 static void examine(cairn_inputs *inputs, opened_file file)
 {
     char source[CAIRN_PATH_BYTES];
@@ -950,8 +1101,9 @@ static void examine(cairn_inputs *inputs, opened_file file)
     cairn_input_note note = {.kind = CAIRN_NOTED_READ};
 
     if (!locate(inputs, source_of(file.path, source), paths, &note)) {
-        if (file.why == REPORT_UNCOUNTED && inputs->pending.count > 0 && access(file.path, F_OK) != 0) {
-            (void)miss(inputs, file.path);
+        if (file.why == REPORT_UNCOUNTED && access(file.path, F_OK) != 0 && errno == ENOENT &&
+            miss(inputs, file.path)) {
+            note_vanished(inputs, file);
         }
         return;
     }
@@ -995,6 +1147,9 @@ bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path)
 /* Empties the agents' slots into the queue. The caller holds `lock`, and keeps `reads` from changing. */
 static void collect(cairn_inputs *inputs)
 {
+    static const report reports[] = {[CAIRN_READ_FULL] = REPORT_SEEN,
+                                     [CAIRN_READ_PASSED] = REPORT_UNCOUNTED,
+                                     [CAIRN_READ_FOLLOWED] = REPORT_FOLLOWED};
     cairn_reads *const reads = inputs->reads;
 
     rouse(inputs); /* no agent would, after the next two lines */
@@ -1003,11 +1158,11 @@ static void collect(cairn_inputs *inputs)
     for (uint32_t i = 0; i < CAIRN_COUNT_OF(reads->states); i++) {
         const uint8_t state = reads->states[i];
 
-        if (state == CAIRN_READ_FULL || state == CAIRN_READ_PASSED) {
+        if (state >= CAIRN_READ_FULL && state < CAIRN_COUNT_OF(reports)) {
             const cairn_read_slot slot = cairn_read_slot_at(reads, i);
 
             if (strnlen(slot.path, slot.bytes) < slot.bytes) {
-                enqueue(inputs, slot.path, *slot.time, state == CAIRN_READ_FULL ? REPORT_SEEN : REPORT_UNCOUNTED);
+                enqueue(inputs, slot.path, *slot.time, reports[state]);
             }
             reads->states[i] = CAIRN_READ_FREE;
         }
@@ -1026,8 +1181,12 @@ static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *err
         const opened_file file = inputs->queue[inputs->first++];
 
         (void)pthread_mutex_unlock(&inputs->lock);
-        cairn_journal_announce_read(inputs->journal, file.path);
-        examine(inputs, file);
+        if (file.why == REPORT_FOLLOWED) {
+            examine_links(inputs, file);
+        } else {
+            cairn_journal_announce_read(inputs->journal, file.path);
+            examine(inputs, file);
+        }
         free(file.path);
         (void)pthread_mutex_lock(&inputs->lock);
         if (inputs->reads != NULL && inputs->reads->bell != inputs->bell) {
@@ -1097,10 +1256,21 @@ static bool may_be_staged(const cairn_inputs *inputs, const cairn_pending_read *
             value_of(&inputs->staged, cairn_path_base(read->row.name)) != 0);
 }
 
-cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, bool has_ended, cairn_error *error)
+/* Whether the program may pass this read without a call that is compared in time. */
+static bool may_be_missed(const cairn_inputs *inputs, const cairn_input_note *read)
 {
     char buffer[CAIRN_PATH_BYTES];
 
+    if (read->kind == CAIRN_NOTED_FOLLOWED) {
+        return cairn_link_compare(&read->facts, cairn_input_path_of(&inputs->notes, read->target, buffer)) !=
+               CAIRN_FILE_SAME;
+    }
+    return read->kind != CAIRN_NOTED_LISTING && (read->origin.way & CAIRN_WAY_COUNTED) != 0 &&
+           access(cairn_input_path_of(&inputs->notes, read->name, buffer), F_OK) != 0;
+}
+
+cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, bool has_ended, cairn_error *error)
+{
     for (size_t i = 0; i < inputs->pending.count && !inputs->has_misread; i++) {
         const cairn_pending_read *const read = &inputs->pending.items[i];
 
@@ -1110,8 +1280,7 @@ cairn_status cairn_inputs_review_pending(cairn_inputs *inputs, bool has_ended, c
                                 !may_be_staged(inputs, read, has_ended);
         (void)pthread_mutex_unlock(&inputs->lock);
 
-        if (is_awaited && read->row.kind != CAIRN_NOTED_LISTING && (read->row.origin.way & CAIRN_WAY_COUNTED) != 0 &&
-            access(cairn_input_path_of(&inputs->notes, read->row.name, buffer), F_OK) != 0) {
+        if (is_awaited && may_be_missed(inputs, &read->row)) {
             (void)confirm(inputs, read);
         }
     }
@@ -1145,6 +1314,7 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
     clear(&inputs->seen);
     clear(&inputs->counts);
     clear(&inputs->fresh);
+    clear(&inputs->fresh_trees);
     inputs->count_of_all = inputs->count_of_listings = 0;
     clear(&inputs->listed);
     inputs->reader.attempt = attempt;
@@ -1175,6 +1345,7 @@ cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_
     clear(&inputs->staged);
     clear(&inputs->relists);
     clear(&inputs->makers);
+    clear(&inputs->followed);
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_unlock(&inputs->examining);

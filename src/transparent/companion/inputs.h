@@ -37,7 +37,9 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 
 /* The rest is thread-safe. */
 /* The program is about to create, change, move or remove what has this real path. */
-void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
+void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, cairn_change_kind kind);
+/* It is about to give the file a further name, which counts as a read. */
+void cairn_inputs_note_link(cairn_inputs *inputs, const char *path);
 /* That change is a write with O_APPEND. */
 void cairn_inputs_note_append(cairn_inputs *inputs, const char *path);
 /* These precede a change of a mode, and a write to a file with several links. */

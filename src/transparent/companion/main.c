@@ -206,8 +206,10 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
         cairn_inputs_note_inode(c->inputs, end);
         return;
     }
-    if (kind != CAIRN_CHANGE_LINKS && kind != CAIRN_CHANGE_PRUNES) {
-        cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
+    if (kind == CAIRN_CHANGE_LINKS) {
+        cairn_inputs_note_link(c->inputs, path);
+    } else if (kind != CAIRN_CHANGE_PRUNES) {
+        cairn_inputs_note_write(c->inputs, path, kind);
     }
     if (kind == CAIRN_CHANGE_WRITES || kind == CAIRN_CHANGE_APPENDS) {
         given_note_write(cairn_streams_given(c->streams), path);

@@ -20,8 +20,9 @@
 /* So many opens of one file are counted between two cuts. An agent lets further ones pass the filter. */
 #define CAIRN_READS_COUNTED 64
 
-/* PASSED is like FULL, for an open that the journal has not seen. */
-enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL, CAIRN_READ_PASSED };
+/* PASSED is like FULL, for an open that the journal has not seen. FOLLOWED is for a path that was
+ * resolved without an open, so that only its symbolic links are read. */
+enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL, CAIRN_READ_PASSED, CAIRN_READ_FOLLOWED };
 
 typedef struct cairn_reads {
     _Atomic uint32_t next; /* where to look for a free slot */

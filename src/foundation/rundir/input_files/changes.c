@@ -70,6 +70,8 @@ static cairn_file_use use_of_input(const cairn_input_list *notes, const cairn_in
         return CAIRN_USE_TEMPORARY;
     case CAIRN_NOTED_OVERTAKEN:
         return CAIRN_USE_OVERTAKEN;
+    case CAIRN_NOTED_FOLLOWED:
+        return CAIRN_USE_FOLLOWED;
     case CAIRN_NOTED_STANDARD:
         return CAIRN_USE_STANDARD;
     case CAIRN_NOTED_ARGUMENT:
@@ -251,12 +253,32 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     if (consequence == change->consequence && use <= change->use) {
         return;
     }
-    *change = (cairn_input_change){change->name, consequences[use].noun, phrases[found], use, consequence, may_be_own};
+    *change = (cairn_input_change){.name = change->name,
+                                   .noun = consequences[use].noun,
+                                   .what = phrases[found],
+                                   .use = use,
+                                   .consequence = consequence,
+                                   .may_be_own = may_be_own};
     if (c->deadline > 0) {
         CAIRN_DEBUG(DEBUG_RESTORE,
                     "%s %s %s: expected %" PRIu64 " bytes of time %" PRIu64 ", found %" PRIu64 " of time %" PRIu64,
                     change->noun, change->name, change->what, expected->size, expected->modified_ns, c->file.now.size,
                     c->file.now.modified_ns);
+    }
+}
+
+static void judge_link(comparison *c, const cairn_input_note *row, cairn_input_change *change)
+{
+    c->type = CAIRN_FACTS_SYMLINK;
+    look(c, row->target);
+    const cairn_difference found = cairn_link_compare(&row->facts, c->file.path);
+
+    if (found != CAIRN_FILE_SAME) {
+        *change = (cairn_input_change){.name = row->target,
+                                       .noun = "the link",
+                                       .what = phrases[found],
+                                       .use = CAIRN_USE_FOLLOWED,
+                                       .consequence = ASK};
     }
 }
 
@@ -300,8 +322,12 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
         if (c->choice.includes != NULL && !c->choice.includes(c->choice.context, notes, row)) {
             continue;
         }
-        if (row->kind != CAIRN_NOTED_LISTING) {
-            judge(c, notes, use_of(c->journal, notes, row, c->choice.includes != NULL), row, &change);
+        const cairn_file_use use = use_of(c->journal, notes, row, c->choice.includes != NULL);
+
+        if (use == CAIRN_USE_FOLLOWED) {
+            judge_link(c, row, &change);
+        } else if (row->kind != CAIRN_NOTED_LISTING) {
+            judge(c, notes, use, row, &change);
         } else if (listing == NULL || row->origin.time_ns < listing->origin.time_ns) {
             listing = row;
         }
@@ -321,6 +347,7 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
     if (!CAIRN_RESERVE(changes->items, changes->capacity, changes->count + 1)) {
         return false;
     }
+    change.key = rows.begin->name;
     changes->items[changes->count++] = change;
     return true;
 }
@@ -348,7 +375,7 @@ static cairn_status compare_twice(comparison *c, const char *dir, const char *ru
         status = cairn_input_list_read(dir, run, &changes->notes, error);
         c->deadline = cairn_monotonic() + REWRITE_SECONDS;
         for (size_t i = 0; has_memory && i < first.count; i++) {
-            has_memory = compare_name(c, cairn_manifest_find(&changes->notes, first.items[i].name), changes);
+            has_memory = compare_name(c, cairn_manifest_find(&changes->notes, first.items[i].key), changes);
         }
         cairn_input_changes_free(&first);
     }

@@ -13,6 +13,7 @@ typedef enum cairn_file_use {
     CAIRN_USE_OVERTAKEN, /* an input that has changed between its open and its row */
     CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
     CAIRN_USE_LISTING,   /* a directory that the job has listed */
+    CAIRN_USE_FOLLOWED,  /* a symbolic link that it has read */
     CAIRN_USE_OUTPUT,
     CAIRN_USE_SYMLINK,   /* an output that only has to exist */
     CAIRN_USE_DIRECTORY, /* the same, but it was empty, so that other jobs may remove it */
@@ -39,6 +40,7 @@ typedef struct cairn_input_change {
     cairn_file_use use;
     cairn_consequence consequence;
     bool may_be_own; /* the job itself may have caused it */
+    const char *key; /* the name of its rows */
 } cairn_input_change;
 
 typedef struct cairn_input_changes {

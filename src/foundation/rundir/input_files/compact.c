@@ -9,7 +9,7 @@
  *     is not retired;
  *   - each part's first and last mark and CLOSED row of a name, which a rollback needs for M3.
  *
- * A name that has no open mark and never had facts loses all its marks and CLOSED rows. */
+ * A name that has no open mark, never had facts and was not read loses all its marks and CLOSED rows. */
 #include "foundation/rundir/input_files/compact.h"
 
 #include "foundation/base/array.h"
@@ -95,7 +95,8 @@ static size_t add_needed(cairn_input_notes *notes, const cairn_input_list *list,
     size_t count = 0;
 
     for (const cairn_input_note *row = sorted.begin; row != sorted.end; row++) {
-        is_output = is_output || cairn_manifest_has_facts(row) || cairn_manifest_is_open_mark(list, row);
+        is_output = is_output || cairn_manifest_has_facts(row) || cairn_manifest_is_open_mark(list, row) ||
+                    cairn_manifest_is_dated_read(row);
         if (row->kind == CAIRN_NOTED_CLOSED && (newest == NULL || row->origin.time_ns > newest->origin.time_ns)) {
             newest = row;
         }

@@ -118,6 +118,20 @@ int cairn_facts_measure(const char *path, cairn_measuring how, cairn_file_facts 
     return failure;
 }
 
+int cairn_facts_measure_link(const char *path, cairn_file_facts *facts)
+{
+    char text[CAIRN_PATH_BYTES];
+    struct stat about;
+    const ssize_t length = readlink(path, text, sizeof text);
+
+    if (length < 0 || lstat(path, &about) != 0) {
+        return errno == ENOTDIR ? ENOENT : errno;
+    }
+    *facts = cairn_facts_of(&about);
+    facts->digest = cairn_digest_of(text, (size_t)length);
+    return 0;
+}
+
 static int read_like(const cairn_file_facts *expected, cairn_present_file *file)
 {
     cairn_file_facts *const read = &file->read;
@@ -175,6 +189,17 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
         return CAIRN_FILE_GROWN;
     }
     return expected->is_sampled ? by_time : CAIRN_FILE_SAME;
+}
+
+cairn_difference cairn_link_compare(const cairn_file_facts *expected, const char *path)
+{
+    cairn_file_facts now = {0};
+    const int failure = cairn_facts_measure_link(path, &now);
+
+    if (failure != 0 && failure != EINVAL) {
+        return difference_of(failure);
+    }
+    return failure == 0 && cairn_digest_equal(now.digest, expected->digest) ? CAIRN_FILE_SAME : CAIRN_FILE_CHANGED;
 }
 
 cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd, int *failure)

@@ -44,6 +44,9 @@ typedef struct cairn_measuring {
  * meanwhile, and not by growing. */
 int cairn_facts_measure(const char *path, cairn_measuring how, cairn_file_facts *facts);
 
+/* The facts of a symbolic link's text. Returns 0 or an errno, which is EINVAL for anything else. */
+int cairn_facts_measure_link(const char *path, cairn_file_facts *facts);
+
 typedef enum cairn_difference {
     CAIRN_FILE_SAME,
     CAIRN_FILE_GROWN,   /* it begins with what it had */
@@ -65,6 +68,8 @@ typedef struct cairn_present_file {
 
 cairn_present_file cairn_file_look_at(const char *path);
 cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_present_file *file);
+/* The same for the text of a symbolic link. */
+cairn_difference cairn_link_compare(const cairn_file_facts *expected, const char *path);
 /* The same for a descriptor, which may have any flags. Unless `failure` is NULL, it gets the errno
  * that explains CAIRN_FILE_UNREADABLE. */
 cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd, int *failure);

@@ -1,6 +1,7 @@
 #include "foundation/rundir/input_files/manifest.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/rundir/input_files/places.h"
 
 #include <string.h>
 
@@ -140,7 +141,8 @@ bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_no
 bool cairn_manifest_is_dated_read(const cairn_input_note *row)
 {
     const bool is_read = row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY ||
-                         row->kind == CAIRN_NOTED_OVERTAKEN || row->kind == CAIRN_NOTED_LISTING;
+                         row->kind == CAIRN_NOTED_OVERTAKEN || row->kind == CAIRN_NOTED_LISTING ||
+                         row->kind == CAIRN_NOTED_FOLLOWED;
 
     return is_read && row->origin.writer != 0;
 }
@@ -201,6 +203,22 @@ cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_man
     return !exists || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;
 }
 
+/* Whether the job has only read what has this real name, even if it has made a directory above it. Each
+ * change leaves a mark, except in the places that get none. */
+static bool is_only_read(const cairn_input_list *list, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, name); has_any(rows); rows.begin++) {
+        if (rows.begin->kind != CAIRN_NOTED_READ) {
+            return false;
+        }
+    }
+    (void)cairn_path_format(path, NULL, "/%s", name);
+    return !cairn_place_is_temporary("/", name) && !cairn_place_is_cache("/", path) &&
+           !cairn_manifest_covers(list, name, CAIRN_NOTED_MOVED);
+}
+
 bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn_input_note *read)
 {
     cairn_file_facts closed = {0};
@@ -210,6 +228,9 @@ bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn
     }
     if (strcmp(read->name, read->target) != 0 && cairn_manifest_is_written(list, read->name)) {
         return true; /* the target has a row of its own */
+    }
+    if (strcmp(read->name, read->target) == 0 && is_only_read(list, read->name)) {
+        return false;
     }
     return cairn_manifest_output(list, cairn_manifest_find(list, read->target), &closed) != CAIRN_OUTPUT_CLOSED ||
            closed.size == 0 || !cairn_facts_have_digest(&closed) ||

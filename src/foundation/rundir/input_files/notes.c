@@ -27,8 +27,8 @@
 
 #define FORMAT         3
 #define FIRST_KINDS    "roiwplaue" /* of format 1 */
-#define KINDS          FIRST_KINDS "tmcdxsnhjkvgyf"
-#define KINDS_OF_READS "rotyvgxf" /* all that a rollback needs to compare its inputs */
+#define KINDS          FIRST_KINDS "tmcdxsnhjkvgyfb"
+#define KINDS_OF_READS "rotyvgxfb" /* all that a rollback needs to compare its inputs */
 #define SEAL           " #%08" PRIx32
 #define RESCUED_SUFFIX ".reads"
 #define SEAL_BYTES     10

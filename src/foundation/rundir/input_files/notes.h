@@ -35,6 +35,7 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_TAKEN_BACK = 'v', /* a rollback has taken back the writer's reads from this attempt on */
     CAIRN_NOTED_PACKAGES = 'g',   /* it has read installed packages again, whose files have rows already */
     CAIRN_NOTED_LISTING = 'y',    /* it has listed this directory (listings.h) */
+    CAIRN_NOTED_FOLLOWED = 'b',   /* it has read the symbolic link that is the target; the name adds an @ */
     CAIRN_NOTED_FORGIVEN = 'f',   /* the user has gone on with as many damaged lines as its size says */
     CAIRN_NOTED_BEYOND = 'z'      /* is in no row, and sorts after all */
 } cairn_input_kind;
@@ -45,7 +46,8 @@ typedef enum cairn_input_kind {
 enum {
     CAIRN_WAY_COUNTED = 1,  /* the row stands for one open, and not for any number since the cut */
     CAIRN_WAY_EXECUTED = 2, /* that was an execve */
-    CAIRN_WAY_BORROWED = 4  /* it has repeated the read of another rank */
+    CAIRN_WAY_BORROWED = 4, /* it has repeated the read of another rank */
+    CAIRN_WAY_UNOPENED = 8  /* it has used the file without an open, so no copy can stand in */
 };
 
 /* The writer of a row. In that of an input `host` is 0 or a cairn_disk_host, and the command's files

@@ -207,8 +207,11 @@ bool cairn_repeats_can_give(const cairn_input_notes *notes, const cairn_input_no
     char parent[CAIRN_PATH_BYTES];
     const char *const path = cairn_input_path_of(notes, read->name, buffer);
 
-    if ((read->origin.way & CAIRN_WAY_COUNTED) == 0 || read->kind == CAIRN_NOTED_OVERTAKEN ||
-        access(cairn_path_parent(parent, path), X_OK) != 0 || !cairn_kept_verify(notes, read)) {
+    if ((read->origin.way & (CAIRN_WAY_COUNTED | CAIRN_WAY_UNOPENED)) != CAIRN_WAY_COUNTED) {
+        return false;
+    }
+    if (read->kind == CAIRN_NOTED_OVERTAKEN || access(cairn_path_parent(parent, path), X_OK) != 0 ||
+        !cairn_kept_verify(notes, read)) {
         return false;
     }
     return (read->origin.way & CAIRN_WAY_EXECUTED) == 0 || cairn_kept_starts_alike(notes, read, path);
@@ -270,7 +273,7 @@ static cairn_status judge(rollback *r, const cairn_input_changes *changes, cairn
     for (size_t i = changes->count; i-- > 0;) {
         const cairn_input_change *const change = &changes->items[i];
 
-        if ((forbids(change) || is_cleaned(change)) && r->repeat.may_give && can_give_all(r, change->name)) {
+        if ((forbids(change) || is_cleaned(change)) && r->repeat.may_give && can_give_all(r, change->key)) {
             given = change;
             gifts++;
             give(r, change);

@@ -169,6 +169,16 @@ echo new | tee "$work"/{made,log,linked} >/dev/null
 kill_program 0
 expect_end 'old old old'
 
+begin_case "the user's file in a directory that the job has made, beside one of its own"
+begin_bash 'mkdir -p made; gate 0; echo $$ >made/own; gate 1; read -r line <made/in; cat made/own; echo $$ >>made/own
+    gate 2; echo "result $line"'
+await_gate 0
+echo old >"$work/made/in"
+pass_gate 0 && pass_snapshot
+echo new >"$work/made/in"
+kill_program 0
+expect_end old
+
 begin_case "an edit after the rollback, and a removal that the job only looks for"
 begin_bash 'gate 1; a=$(stat -c %s early); read -r b <early; [ ! -e late ] || read -r c <late; gate 2
     echo "$a $b $c" >result'
@@ -412,6 +422,42 @@ await_gate 1
 echo new >"$work/early"
 kill_program 0
 expect_refusal early
+
+begin_case "links that the job has resolved are switched, but not its own, nor one from before the snapshot"
+mkdir "$work"/{first,second} && echo old >"$work/first/deck" && echo new >"$work/second/deck"
+links=(entered read resolved)
+for link in "${links[@]}" earlier inner; do ln -s first "$work/$link"; done
+ln -sfn inner "$work/outer"
+begin_bash 'readlink earlier; gate 1; ln -s first own; (cd own); ln -sfn second own; (cd outer); readlink -f read
+    ./resolve; cd entered; read -r line <deck; cd ..; gate 2; echo "result $line"'
+echo 'char *realpath(const char *, char *); int main(void) { return !realpath("resolved/deck", 0); }' |
+    cc -x c -o "$work/resolve" -
+pass_snapshot
+for link in "${links[@]}" inner; do await "the row of $link" has_rows "^3 b .* $link #"; done
+for link in "${links[@]}" earlier inner; do ln -sfn second "$work/$link"; done
+kill_program 0
+finish
+expect_code 66 "$what"
+expect_text "$err" 'the link entered has changed .one of 4.* --force' "$what"
+for link in "${links[@]}" inner; do ln -sfn first "$work/$link"; done
+expect_result old
+
+begin_case "an input that the job has read through a hard link of its own"
+begin_bash 'ln early twin; read -r line <twin; rm twin; gate 1; echo "result $line"'
+await_gate 1
+sed -i s/old/new/ "$work/early"
+kill_program 0
+expect_refusal early
+
+begin_case "an input beyond the count is removed right after its open"
+mkdir "$work/many" && touch "$work"/many/{100..700} && mkfifo "$room/state/pipe"
+begin_bash 'cat many/* late ../state/pipe; gate 1'
+timeout "$limit" sh -c 'rm "$1" >"$2"' - "$work/late" "$room/state/pipe"
+await "its row" has_rows '^2 [or] .* late #'
+kill_program 0
+finish
+expect_code 66 "$what"
+expect_text "$err" 'input file late is gone' "$what"
 
 begin_case "a package that another process has read before the snapshot"
 begin_bash 'for i in 1 2; do cat ../state/site-packages/module; gate "$i"; done'

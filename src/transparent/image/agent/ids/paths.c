@@ -202,6 +202,9 @@ static ssize_t read_link(int directory, const char *given, char *target, size_t 
     const long bytes = CAIRN_SYSTEM_CALL(SYS_readlinkat, directory, path == executable ? PROC "thread-self/exe" : path,
                                          target, capacity);
 
+    if (bytes > 0) {
+        cairn_reads_followed(directory, given);
+    }
     if (bytes > 0 && cairn_self.control != NULL && cairn_self.control->id_count != 0 &&
         strcmp(path, PROC "self") == 0) {
         *cairn_agent_digits(buffer, getpid()) = '\0';
@@ -377,9 +380,18 @@ typedef long any_function(long a, long b, long c, long d, long e);
     }
 #define WRAP(name, path, follows) WRAP_VERSION(name, NULL, path, follows)
 
-WRAP_VERSION(realpath, CAIRN_ARCH_GLIBC("2.3"), a, true)
-WRAP(__realpath_chk, a, true)
-WRAP(canonicalize_file_name, a, true)
+/* The C library's own readlink passes no wrapper. */
+static bool follow(long path)
+{
+    if (cairn_is_readable((const char *)path, 1)) {
+        cairn_reads_followed(AT_FDCWD, (const char *)path);
+    }
+    return true;
+}
+
+WRAP_VERSION(realpath, CAIRN_ARCH_GLIBC("2.3"), a, follow(a))
+WRAP(__realpath_chk, a, follow(a))
+WRAP(canonicalize_file_name, a, follow(a))
 WRAP(access, a, true)
 WRAP(eaccess, a, true)
 WRAP(euidaccess, a, true)

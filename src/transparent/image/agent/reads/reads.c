@@ -108,7 +108,7 @@ static uint64_t wall_time(void)
     return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
 }
 
-static void note(cairn_reads *reads, const char *path, bool has_passed)
+static void note(cairn_reads *reads, const char *path, uint8_t state)
 {
     const bool is_relative = path[0] != '/';
 
@@ -117,14 +117,15 @@ static void note(cairn_reads *reads, const char *path, bool has_passed)
     }
     const size_t prefix = is_relative ? working.length : 0;
     const size_t length = strlen(path);
-    const uint64_t hash = XXH3_64bits(path, length) + (2 * cuts) + has_passed + (is_relative ? working.hash : 0);
+    const uint64_t hash =
+        XXH3_64bits(path, length) + (4 * cuts) + (state - CAIRN_READ_FULL) + (is_relative ? working.hash : 0);
 
     if (recent[hash % RECENT_PATHS] == hash || prefix + length >= CAIRN_READ_LONG_BYTES) {
         return;
     }
     const uint64_t opened = wall_time();
 
-    while (!put(reads, prefix, path, length, opened, has_passed ? CAIRN_READ_PASSED : CAIRN_READ_FULL)) {
+    while (!put(reads, prefix, path, length, opened, state)) {
         ring(reads);
         cairn_system_nap();
     }
@@ -172,25 +173,37 @@ static size_t name_directory(int fd, uint64_t now, char path[static CAIRN_READ_L
     return length;
 }
 
-static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name, bool has_passed)
+static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name, uint8_t state)
 {
     char path[CAIRN_READ_LONG_BYTES];
     const size_t length = name_directory(directory, wall_time(), path);
 
     if (length > 0 && length + 1 + strlen(name) < sizeof path) {
         (void)stpcpy(stpcpy(path + length, length > 1 ? "/" : ""), name);
-        note(reads, path, has_passed);
+        note(reads, path, state);
+    }
+}
+
+static void note_at(int directory, const char *path, uint8_t state)
+{
+    cairn_reads *const reads = find_reads();
+
+    if (reads != NULL && (directory == AT_FDCWD || path[0] == '/')) {
+        note(reads, path, state);
+    } else if (reads != NULL) {
+        note_below(reads, directory, path, state);
     }
 }
 
 void cairn_reads_opened(int directory, const char *path, bool has_passed)
 {
-    cairn_reads *const reads = find_reads();
+    note_at(directory, path, has_passed ? CAIRN_READ_PASSED : CAIRN_READ_FULL);
+}
 
-    if (reads != NULL && (directory == AT_FDCWD || path[0] == '/')) {
-        note(reads, path, has_passed);
-    } else if (reads != NULL) {
-        note_below(reads, directory, path, has_passed);
+void cairn_reads_followed(int directory, const char *path)
+{
+    if (!cairn_read_is_of_software(path)) {
+        note_at(directory, path, CAIRN_READ_FOLLOWED);
     }
 }
 
@@ -229,6 +242,10 @@ __attribute__((constructor)) static void note_interpreter(void)
 CAIRN_WRAPPER int chdir(const char *path)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
+
+    if (cairn_is_readable(path, 1)) { /* afterwards a relative path means another */
+        cairn_reads_followed(AT_FDCWD, path);
+    }
     const int result = CAIRN_NEXT(chdir)(cairn_paths_translate(path, buffer));
 
     working.changes++;

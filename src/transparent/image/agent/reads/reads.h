@@ -22,6 +22,8 @@ int cairn_opens_control(int (*next)(int, int, ...), int fd, int command, void *a
 
 /* openat has returned a descriptor from which the program can read. */
 void cairn_reads_opened(int directory, const char *path, bool has_passed);
+/* The program has learnt where the path leads, and may go on under that name. */
+void cairn_reads_followed(int directory, const char *path);
 /* Counts an open that is about to be made. Returns whether this process has made so many of that path
  * since the cut that the journal would not count it. */
 bool cairn_reads_is_frequent(const char *path);
