@@ -21,11 +21,12 @@ find_usable() {
     done
 }
 
-# A rank answers the question, which is a link, with its host. It ends when the question is "end".
+# A rank answers the question with its host, until there is none. The question is the size of a file,
+# whose contents would be an input.
 write_rank() {
     cat >"$work/rank.sh" <<'RANK'
 rank=${OMPI_COMM_WORLD_RANK:-${PMI_RANK:-$SLURM_PROCID}}
-while question=$(readlink question); [ "$question" != end ]; do
+while question=$(stat -c %s question 2>/dev/null); do
     echo "$question $(uname -n)" >"answer-$rank"
     sleep 0.5
 done
@@ -34,8 +35,13 @@ RANK
     ask 0
 }
 
+# ask NUMBER, or ask end
 ask() {
-    ln -sfn "$1" "$work/next" && mv -T "$work/next" "$work/question"
+    if [ "$1" = end ]; then
+        rm -f "$work/question"
+    else
+        truncate -s "$1" "$work/question"
+    fi
 }
 
 # Sets the array $placed, if all ranks have answered.

@@ -6,7 +6,7 @@ readme_form=yes
 . "$(dirname "$0")/neighbours.bash"
 
 attempt() {
-    ln -sfn "$1" "$gates/attempt" # a file would be an input, which must not change
+    truncate -s "$1" "$gates/attempt" # its contents would be an input, which must not change
 }
 
 # begin_case_with WHAT <<EOF: a case whose script has `draw`, which prints the attempt around a gate.
@@ -17,7 +17,7 @@ begin_case_with() {
     rm -f "$room/log"
     {
         # shellcheck disable=SC2016 # for the script
-        echo 'draw() { n=$(readlink "$gates/attempt"); echo "drawn $n"; gate "$1"; echo "was $n"; }; export -f draw'
+        echo 'draw() { n=$(stat -c %s "$gates/attempt"); echo "drawn $n"; gate "$1"; echo "was $n"; }; export -f draw'
         cat
     } | write_job
 }
@@ -169,7 +169,7 @@ done
 
 for again in 1 2; do
     begin_case_with "the script has read a file of attempt 1, which its step writes again in attempt $again" <<'EOF'
-mpirun -n 1 bash -c 'mkdir meshes; echo same >meshes/a; readlink "$gates/attempt" >meshes/b; gate one' &
+mpirun -n 1 bash -c 'mkdir meshes; echo same >meshes/a; stat -c %s "$gates/attempt" >meshes/b; gate one' &
 until [ -s meshes/b ]; do sleep 0.05; done
 cat meshes/a meshes/b >analysed
 echo analysed

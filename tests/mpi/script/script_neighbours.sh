@@ -59,17 +59,17 @@ shares_lines "shared files"
 begin_case "lines that come out differently"
 write_job <<'EOF'
 for file in own.txt shared.txt; do
-    echo "attempt $(readlink "$gates/attempt")" >>$file
+    echo "attempt $(stat -c %s "$gates/attempt")" >>$file
     echo "always the same" >>$file
 done
 [ -d made ] || mkdir made
 gate end
 EOF
-ln -sfn 1 "$gates/attempt" # repeated work would get the old contents of a file
+truncate -s 1 "$gates/attempt" # repeated work would get the old contents of a file
 begin_transparent --script --interval off -- "$job"
 await_text "$out" 'at end' && kill_job
 other shared.txt other && other made/other other
-ln -sfn 2 "$gates/attempt"
+truncate -s 2 "$gates/attempt"
 pass end
 resume
 expect_code 66 "$what"
@@ -116,19 +116,19 @@ write_job <<'EOF'
 gate begin
 until mkdir lock 2>/dev/null; do gate lock; done
 grep -qs "task done" summary.txt || { echo own >result && echo "task done" >>summary.txt; }
-printf 'attempt ' >>summary.txt && readlink "$gates/attempt" >>summary.txt
+printf 'attempt ' >>summary.txt && stat -c %s "$gates/attempt" >>summary.txt
 rmdir lock
 until (set -C; : >lock.file) 2>/dev/null; do gate file; done
 rm lock.file
 gate end
 EOF
-ln -sfn 1 "$gates/attempt"
+truncate -s 1 "$gates/attempt"
 pass begin
 begin_transparent --script --interval off -- "$job"
 await_text "$out" 'at end' && kill_job
 other summary.txt other
 "${as_user[@]}" mkdir lock && other lock.file other
-ln -sfn 2 "$gates/attempt"
+truncate -s 2 "$gates/attempt"
 rm "$gates/begin"
 begin_transparent --script --interval off -- "$job"
 await "the gate" program_of 0 sleep && kill_job

@@ -65,4 +65,4 @@ while not os.path.exists("go"):
     time.sleep(0.02)
 if rank == "0":
     print("rate", RATE, helper.FACTOR)
-sys.exit(int(os.readlink("go")[-1]))
+sys.exit(os.path.getsize("go"))

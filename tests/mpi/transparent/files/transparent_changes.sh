@@ -31,7 +31,7 @@ paste_advice() {
 
 # let_exit STATUS
 let_exit() {
-    touch "$room/state/$1" && ln -sfn "$room/state/$1" "$work/go"
+    truncate -s "$1" "$room/state/$1" && ln -sfn "$room/state/$1" "$work/go"
 }
 
 contents() {
