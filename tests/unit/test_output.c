@@ -690,6 +690,7 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     CU_ASSERT_EQUAL_FATAL(pipe2(ends, O_NONBLOCK), 0);
     reader = ends[0];
     console.out = ends[1];
+    options.is_resume = true;
     replace_supervisor();
     show_rest(CAIRN_OUTPUT_PAUSED);
     CU_ASSERT(shows((const char *)all.data + bytes));

@@ -37,6 +37,7 @@ static bool has_warned; /* any supervisor of the case */
 static bool may_double; /* one has said so */
 static bool has_twin;   /* another job prints the same lines */
 static int twin_rounds; /* that it has printed */
+static bool is_forced;
 static int boots;
 static int extra_lines; /* in each round */
 static int early_syncs; /* of a record in DIR, while the log had bytes that were not durable */
@@ -216,8 +217,11 @@ static bool has_said(int fd, const char *text)
 /* Runs the job from its beginning. Returns whether the supervisor has lived to the end. */
 static bool supervise(int start, int calls)
 {
-    const cairn_run_options options = {
-        .ranks = RANKS, .kind = is_step ? cairn_script_step : cairn_transparent_run, .step = is_step, .dir = directory};
+    const cairn_run_options options = {.ranks = RANKS,
+                                       .kind = is_step ? cairn_script_step : cairn_transparent_run,
+                                       .step = is_step,
+                                       .dir = directory,
+                                       .force = is_forced};
     char path[CAIRN_PATH_BYTES];
     const int log = open(paths[LOG], O_WRONLY | O_CREAT | O_APPEND, 0600);
     const int messages = memfd_create("", 0);
@@ -250,6 +254,10 @@ static bool supervise(int start, int calls)
     lives = lives && cairn_output_sync(output, &console, NULL) == CAIRN_OK && calls_left >= 0;
     cairn_output_close(output);
     is_supervisor = false;
+    if (!lives) { /* it has taken its death for a full disk, and `open` still works for it */
+        (void)cairn_rundir_child(path, directory, RUNDIR_SHOWN_STALE, 0, NULL);
+        (void)unlink(path);
+    }
     CU_ASSERT(!is_step || !lives || lseek(console.err, 0, SEEK_END) == 0);
     has_warned = has_warned || lseek(console.err, 0, SEEK_END) > 0;
     may_double = may_double || has_said(console.err, "twice") || has_said(console.err, "came out differently");
@@ -320,7 +328,12 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
     if (lost >= 0) {
         lose_power((unsigned)lost);
     }
-    CU_ASSERT(supervise(2, NEVER));
+    if (!supervise(2, NEVER)) { /* it refuses a log whose correction was cut short, see below */
+        CU_ASSERT(!is_step && has_foreign_end);
+        is_forced = true;
+        CU_ASSERT(supervise(2, NEVER));
+        is_forced = false;
+    }
     has_died_in_write = may_tear;
 
     cairn_pack log = contents_of(paths[LOG]);
