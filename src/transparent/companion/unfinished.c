@@ -101,11 +101,17 @@ static bool has_failed_since_commit(unfinished *files, const companion *c)
     return stats.failed > files->failed;
 }
 
+/* What a script has left in the background counts too. */
+static bool has_processes(const companion *c)
+{
+    return (c->program.state == PROGRAM_RUNS || c->program.state == PROGRAM_LINGERS) && c->program.tree != NULL;
+}
+
 void unfinished_review(unfinished *files, const companion *c, bool has_obstacle)
 {
     const double start = cairn_monotonic();
     const bool has_ended = c->program.state == PROGRAM_DONE || c->program.state == PROGRAM_DONE_WITHOUT_MPI;
-    const bool is_running = c->program.state == PROGRAM_RUNS && c->program.tree != NULL;
+    const bool is_running = has_processes(c);
     cairn_strings now = {0};
 
     if (start < files->next_at || !(is_running || has_ended)) {
@@ -122,7 +128,8 @@ void unfinished_review(unfinished *files, const companion *c, bool has_obstacle)
 
 void unfinished_settle(unfinished *files, companion *c)
 {
-    if (program_observe(c) != PROGRAM_RUNS || c->program.tree == NULL) {
+    (void)program_observe(c);
+    if (!has_processes(c)) {
         return;
     }
     cairn_strings_free(&files->seen);

@@ -145,8 +145,9 @@ done
 
 start_anew "the failure of a script does not replace its snapshot"
 write_job <<END
-sh -c "\$gated" monitor >log &
-until [ -s "$room/status-wanted" ]; do sleep 0.1; done
+await_status() { until [ -s "$room/status-wanted" ]; do sleep 0.1; done; }
+{ await_status && sh -c "\$gated" monitor; } >log &
+await_status
 exit "\$(stat -c %s "$room/status-wanted")"
 END
 begin_transparent --interval off -- "$job"
@@ -155,6 +156,7 @@ take_snapshot
 printf x >"$room/status-wanted"
 finish
 expect_background 1
+await_text "$work/log" begins # An open log is no finished file, and so rolls back.
 stop_it --force
 printf xx >"$room/status-wanted"
 resume_it 2
