@@ -83,7 +83,7 @@ compare() {
     expect_code 85 "$what"
     expect_no_links "$what, stopped"
     cp "$out" "$room/got" && touch "$room/gate"
-    "${as_user[@]}" "$cairn" "$@" </dev/null 2>"$err" | cat >>"$room/got"
+    "${as_user[@]}" "$cairn" --new-lines "$@" </dev/null 2>"$err" | cat >>"$room/got"
     diff "$room/plain" "$room/got" || fail "$what: the output differs"
 }
 
