@@ -7,6 +7,8 @@
  * reserved blocks. Journals before version 4 have neither payload. */
 #include "transparent/journal/core/plan.h"
 
+#include "foundation/os/host/attributes.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,18 +66,24 @@ int jn_restore_reserved(const jn_plan *plan, const jn_node *node, const char *pa
     return 0;
 }
 
+/* The copy keeps the flags that its directory has given it. With the quota project of the original,
+ * it could not be renamed there. */
 int jn_copy_attributes(const jn_plan *plan, const char *from, const char *to)
 {
     const jn_files *files = plan->files;
+    size_t own = 0;
     size_t bytes = 0;
 
     if (files->read_attributes == NULL) {
         return 0;
     }
-    int failure = files->read_attributes(files->context, from, NULL, plan->buffer, plan->sample, &bytes);
+    int failure = files->read_attributes(files->context, to, CAIRN_ATTRIBUTE_FLAGS, plan->buffer, plan->sample, &own);
 
     if (failure == 0) {
-        failure = files->set_attributes(files->context, to, plan->buffer, bytes);
+        failure = files->read_attributes(files->context, from, NULL, plan->buffer + own, plan->sample - own, &bytes);
+    }
+    if (failure == 0) {
+        failure = files->set_attributes(files->context, to, plan->buffer, own + bytes);
     }
     bytes = failure == 0 ? files->read_reserved(files->context, from, plan->buffer, plan->sample) : 0;
     return bytes > 0 ? files->set_reserved(files->context, to, plan->buffer, bytes, false) : failure;
