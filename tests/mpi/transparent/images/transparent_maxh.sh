@@ -3,8 +3,8 @@
 # wide
 # covers: src/transparent/image/agent/calendar.c src/transparent/image/agent/clocks.c
 # covers: src/command/supervisor/restart/clock.c src/foundation/base/clock_gaps.c
-# GROMACS with -maxh waits for a day after a stop, and again after a kill. With --pause-clock its
-# results are those of a plain run. Without it, GROMACS ends early, and the resume has said why.
+# GROMACS with -maxh waits for a day after a stop, and again after a kill. Its results are those of
+# a plain run. With --no-pause-clock it ends early, and the resume has said why.
 in_memory=yes
 readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
@@ -46,16 +46,16 @@ under_mpirun
 
 start_and_stop
 reports=$(grep -Ec '^ +Step +Time' "$work/water.log")
-start_next_day --pause-clock
+start_next_day
 await_text "$work/water.log" '^ +Step +Time' $((reports + 2))
 take_snapshot
 kill_job
-start_next_day --pause-clock
+start_next_day
 collect paused
 same_results mpirun paused
 
 start_and_stop
-start_next_day
+start_next_day --no-pause-clock
 finish
 expect_text "$work/water.log" 'Run time exceeded' "the true clock"
 expect_text "$err" 'time of day jumps by (24 h|1 d).*--pause-clock' "the true clock"
