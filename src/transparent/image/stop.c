@@ -394,16 +394,6 @@ static cairn_status save(cairn_tree *tree, cairn_error *error)
     return cairn_bare_check_stopped(tree, error);
 }
 
-/* A process that exits gives up its memory some time before it is a zombie. */
-static bool is_exiting(pid_t pid)
-{
-    char *sizes = cairn_proc_read(pid, "statm", NULL);
-    const bool has_memory = sizes != NULL && sizes[0] != '0';
-
-    free(sizes);
-    return !has_memory;
-}
-
 static bool is_32_bit(pid_t pid)
 {
     char path[CAIRN_PATH_BYTES];
@@ -435,7 +425,7 @@ static cairn_status explain_no_agent(cairn_tree *tree, pid_t pid, cairn_error *e
     } else if (entry != 0 && !preloads) {
         reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD; let its parent pass that variable on";
     }
-    if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || is_exiting(pid)) {
+    if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || cairn_is_exiting(pid)) {
         return CAIRN_E_TIMEOUT;
     }
     return cairn_tree_fail(error, CAIRN_E_STATE, pid, "%s", reason);

@@ -74,6 +74,11 @@ await_gate 1 && kill_script
 open_gates 1
 end_case repeated 'gate 1'
 
+begin_case "a program calls its child, which is exiting" --script -- "$peers" mourner unused
+await_gate 1 && kill_script
+open_gates 1
+end_case repeated 'gate 1'
+
 has_begun_again() {
     [ -s "$work/stamp0" ] && ! cmp -s "$room/stamp" "$work/stamp0"
 }

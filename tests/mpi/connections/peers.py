@@ -88,6 +88,27 @@ def hermit():
     gate(1)
 
 
+def mourner():
+    """Calls its child while that exits, and another thread than its first frees much memory."""
+    listener = socket.create_server(("127.0.0.1", 0))
+    own = listener.getsockname()
+    child = os.fork()
+    if child == 0:
+        memory = b"x" * (1 << 30)
+        for _ in range(4):
+            threading.Thread(target=time.sleep, args=[1000]).start()
+        os._exit(memory[0])
+    listener.close()
+    while True:
+        with open(f"/proc/{child}/statm") as sizes:
+            if sizes.read().startswith("0 "):
+                break
+        time.sleep(0.001)
+    socket.socket().connect_ex(own)
+    os.wait()
+    gate(1)
+
+
 def clerk():
     """Acknowledges the row of one client, for which it waits in accept."""
     listener = socket.create_server(address)

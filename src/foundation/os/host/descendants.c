@@ -91,3 +91,12 @@ double cairn_proc_processor_seconds(pid_t pid)
     free(text);
     return (double)ticks / (double)sysconf(_SC_CLK_TCK);
 }
+
+bool cairn_is_exiting(pid_t pid)
+{
+    char *sizes = cairn_proc_read(pid, "statm", NULL);
+    const bool has_memory = sizes != NULL && sizes[0] != '0';
+
+    free(sizes);
+    return !has_memory;
+}

@@ -24,5 +24,7 @@ uint64_t cairn_proc_private_bytes(pid_t pid);
 /* The processor time of the process, and of the children that it has waited for; 0 if that is
  * unknown. */
 double cairn_proc_processor_seconds(pid_t pid);
+/* Whether a process has given up its memory, which it does some time before it is a zombie. */
+bool cairn_is_exiting(pid_t pid);
 
 #endif

@@ -14,6 +14,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/time.h"
 #include "foundation/os/uses/uses.h"
 #include "foundation/rundir/members.h"
 #include "foundation/rundir/paths.h"
@@ -29,7 +30,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#define REMEMBERED 1024 /* sockets of either kind, for which /proc need not be searched again */
+#define REMEMBERED   1024 /* sockets of either kind, for which /proc need not be searched again */
+#define EXIT_SECONDS 10.0 /* at most, since a process may live on without its main thread */
 
 static const char *job_dir(char path[static CAIRN_PATH_BYTES], const char *dir)
 {
@@ -163,6 +165,22 @@ static bool has_job_socket(const char *dir, uint64_t inode)
     return false;
 }
 
+/* /proc shows no descriptors of a process once its first thread has ended. They stay open until the
+ * last one has freed the memory. */
+static void await_exits(void)
+{
+    const double deadline = cairn_attended() + EXIT_SECONDS;
+    size_t count = 0;
+    pid_t *const pids = cairn_descendants(getpid(), &count);
+
+    for (size_t i = 0; i < count; i++) {
+        while (cairn_is_exiting(pids[i]) && !cairn_proc_has_ended(pids[i]) && cairn_attended() < deadline) {
+            cairn_sleep(0.005);
+        }
+    }
+    free(pids);
+}
+
 bool members_have_socket(const char *dir, uint64_t inode)
 {
     static _Atomic uint64_t insiders[REMEMBERED];
@@ -174,6 +192,11 @@ bool members_have_socket(const char *dir, uint64_t inode)
     }
     const bool is_inside = has_rank_socket(inode) || has_job_socket(dir, inode);
 
-    (is_inside ? insiders : outsiders)[place] = inode;
+    if (is_inside) {
+        insiders[place] = inode;
+    } else {
+        await_exits();
+        outsiders[place] = inode;
+    }
     return is_inside;
 }

@@ -24,6 +24,7 @@ void talk_note_capture(bool is_silent);
  * thread may ask. */
 void members_add_host(const char *dir);
 bool members_have_host(const char *dir, const struct in6_addr *host);
+/* false also for a socket that has just been closed, so the caller looks for it again afterwards. */
 bool members_have_socket(const char *dir, uint64_t inode);
 /* A process of the job calls this port, which is none of an outside server. */
 void members_note_call(const char *dir, uint16_t port);
