@@ -271,6 +271,7 @@ static void control_no_file(void)
     MUST(ioctl(opened("/proc/self/stat", O_RDONLY), UNKNOWN_REQUEST, &word) != 0);
     MUST(ioctl(a, FIONREAD, &word) == 0 && isatty(a) == 0 && fchown(a, geteuid(), getegid()) == 0);
     (void)ioctl(a, FS_IOC_GETVERSION, &word);
+    (void)syscall(1008); /* as Julia looks for rr */
     (void)ioctl(a, FIDEDUPERANGE, &(struct file_dedupe_range){0});
 }
 

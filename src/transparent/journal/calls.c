@@ -735,10 +735,16 @@ static jn_operation decode_operation(const jn_request *request, cairn_arch_call 
     }
 }
 
+/* Linux has no such calls. Julia makes one at its start, to learn whether the debugger rr records it. */
+static bool is_call_of_rr(long number)
+{
+    return number >= 1000 && number < 1100;
+}
+
 /* Returns the name of a call that changes files in a way which no entry describes, or NULL. */
 static const char *name_if_undecodable(cairn_arch_call call)
 {
-    if (call.number > CAIRN_SYS_LAST_KNOWN) {
+    if (call.number > CAIRN_SYS_LAST_KNOWN && !is_call_of_rr(call.number)) {
         return "a system call that is newer than Cairn";
     }
     if (call.number == SYS_open_by_handle_at && (call.arguments[2] & O_TRUNC) != 0) {
