@@ -68,7 +68,8 @@ for form in --script '-n 2'; do
     await_text "$work/starts" '^4 '
     end_own a a a a
 
-    begin_own "a resume into a device or on a terminal continues the file: $form" --own-restart "${words[@]}" -- "$train" a
+    begin_own "a resume into a device or on a terminal continues the file: $form" \
+        --own-restart "${words[@]}" -- "$train" a
     await_text "$out" '^1 a'
     stop_own
     give "$out"

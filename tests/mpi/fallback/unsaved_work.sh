@@ -38,7 +38,7 @@ has_no_obstacle() {
 
 # Whether some rank has told its journal that it is still writing the log.
 has_unfinished() {
-    grep -rqz --include='unfinished-*' '/work/log$' "$dir"
+    grep -rqzxF --include='unfinished-*' "$(realpath "$work")/log" "$dir"
 }
 
 has_no_unfinished() {

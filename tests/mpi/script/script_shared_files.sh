@@ -98,7 +98,8 @@ echo "- rollbacks of a step that appends, and of its script, keep another task's
 fresh
 : >"$work/steps.txt" && give "$work"
 write_job <<END
-mpirun -n 1 sh -c 'find $gates/again 2>/dev/null | grep -c again; until [ -e $gates/go ]; do sleep 0.05; done' >>steps.txt
+mpirun -n 1 sh -c 'find $gates/again 2>/dev/null | grep -c again
+    until [ -e $gates/go ]; do sleep 0.05; done' >>steps.txt
 END
 start_task 1 --script -- "$job"
 await_text "$work/steps.txt" 0
