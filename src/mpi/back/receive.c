@@ -21,11 +21,6 @@
 #define ROUNDS_A_DRIVE  8  /* of a wait that spins: the others look only at the awaited rank */
 #define CLOCK_ROUNDS    64 /* rounds of a wait before it reads the clock */
 #define POLLS_A_LOOK    64 /* at whether a wait is to be recorded */
-#define YIELD_ROUNDS    200
-#define YIELD_SECONDS   0.002 /* a slow yield */
-#define NO_YIELDS       2000  /* rounds that sleep instead, after a slow yield */
-#define SLEEP_MIN_NS    16000L
-#define SLEEP_STEPS     4
 /* Set in the number of a recorded message that back_serve has taken. */
 #define NUMBER_SERVED (UINT64_C(1) << 63)
 
@@ -183,28 +178,13 @@ void back_idle(void)
 {
 }
 
-/* Spin, then yield, then sleep in longer and longer steps, which a message from this host ends. On
- * a busy machine a yield costs a whole time slice, so after a slow one the waits sleep instead. */
 static void rest(unsigned round)
 {
-    static unsigned no_yields;
-    const unsigned spins = cairn_spins(back.process); /* few where processes share cores */
-    const unsigned steps = round < spins + YIELD_ROUNDS ? 0 : (round - spins - YIELD_ROUNDS) / 8;
-
-    if (round < spins) {
-        return;
+    if (round >= cairn_spins(back.process)) {
+        cairn_enter(back.process);
+        cairn_yield_or_sleep(back.process, round, false);
+        cairn_exit_call(back.process);
     }
-    if (no_yields == 0 && (round < spins + YIELD_ROUNDS || cairn_keeps_polling(back.process))) {
-        const double before = cairn_monotonic();
-
-        (void)sched_yield();
-        no_yields = cairn_monotonic() - before > YIELD_SECONDS ? NO_YIELDS : 0;
-        return;
-    }
-    no_yields -= no_yields > 0;
-    cairn_enter(back.process);
-    cairn_link_rest(back.process->link, SLEEP_MIN_NS << (steps < SLEEP_STEPS ? steps : SLEEP_STEPS));
-    cairn_exit_call(back.process);
 }
 
 static bool is_excused(void)

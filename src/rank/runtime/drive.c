@@ -116,6 +116,26 @@ static void give_core_away(runtime *own)
     }
 }
 
+/* Whether a long wait goes on polling, as in Open MPI: it is that of an MPI program with a core of
+ * its own, what it waits for may wake nobody, and no snapshot needs the core. */
+static bool keeps_polling(const cairn_process *p)
+{
+    return p->layer != NULL && !runtime_of(p)->shares_cores && !p->is_active && !cairn_link_may_rest(p->link);
+}
+
+void cairn_yield_or_sleep(cairn_process *p, uint32_t rounds, bool is_patient)
+{
+    runtime *own = runtime_of(p);
+    const uint32_t idle_rounds = rounds - own->spin_rounds;
+
+    if (own->no_yields == 0 && (idle_rounds < YIELD_ROUNDS || (!is_patient && keeps_polling(p)))) {
+        give_core_away(own);
+        return;
+    }
+    own->no_yields -= own->no_yields > 0;
+    cairn_link_rest(p->link, next_sleep(idle_rounds > YIELD_ROUNDS ? idle_rounds - YIELD_ROUNDS : 0));
+}
+
 bool cairn_pause_shortly(cairn_process *p, waiting *w, uint32_t in_a_row)
 {
     runtime *own = runtime_of(p);
@@ -193,14 +213,8 @@ cairn_status cairn_pause(cairn_process *p, waiting *w)
         cairn_rest_alone(p, crowded, false);
     } else if (may_rest) {
         cairn_link_rest(p->link, w->rounds < LONG_ROUNDS ? SLEEP_MAX_NS : LONG_SLEEP_NS);
-    } else if (own->no_yields == 0 &&
-               (w->rounds < own->spin_rounds + YIELD_ROUNDS || (!w->patient && cairn_keeps_polling(p)))) {
-        give_core_away(own);
     } else {
-        uint32_t slept = w->rounds - own->spin_rounds;
-
-        own->no_yields -= own->no_yields > 0;
-        cairn_link_rest(p->link, next_sleep(slept > YIELD_ROUNDS ? slept - YIELD_ROUNDS : 0));
+        cairn_yield_or_sleep(p, w->rounds, w->patient);
     }
     /* On a busy machine a yield may take so long that none is followed by a sleep. */
     cairn_standstill_look(p, w);
@@ -230,11 +244,6 @@ uint32_t cairn_spins(const cairn_process *p)
 bool cairn_shares_cores(const cairn_process *p)
 {
     return runtime_of(p)->shares_cores;
-}
-
-bool cairn_keeps_polling(const cairn_process *p)
-{
-    return p->layer != NULL && !runtime_of(p)->shares_cores && !p->is_active && !cairn_link_may_rest(p->link);
 }
 
 void cairn_spin_less(cairn_process *p, uint32_t rounds)

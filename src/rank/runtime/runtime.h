@@ -308,9 +308,9 @@ bool cairn_shares_cores(const cairn_process *p);
 /* Each look at the links costs more from now on: waits spin for so many rounds at most. */
 void cairn_spin_less(cairn_process *p, uint32_t rounds);
 
-/* Whether a long wait goes on polling, as in Open MPI: it is that of an MPI program with a core of
- * its own, what it waits for may wake nobody, and no snapshot needs the core. */
-bool cairn_keeps_polling(const cairn_process *p);
+/* The pause of a wait that has looked in vain `rounds` times, at least cairn_spins. It yields the core
+ * at first, and then sleeps in longer and longer steps. The caller holds the gate. */
+void cairn_yield_or_sleep(cairn_process *p, uint32_t rounds, bool is_patient);
 
 /* ---------------------------------------------------------------- a rank that is not needed */
 
