@@ -201,6 +201,15 @@ _Noreturn static void give_up(uint32_t from)
     back_abort(CAIRN_EXIT_AGAIN, "receiving: no message from rank %u within %.3g s", from, back.deadline);
 }
 
+/* Whether this round of a wait looks at all channels, which is slow. Most rounds look only at the
+ * awaited rank while the wait spins, and so do its first yields where ranks share cores. */
+static bool is_full_round(unsigned round)
+{
+    const unsigned quick_rounds = cairn_spins(back.process) + (cairn_shares_cores(back.process) ? ROUNDS_A_DRIVE : 0);
+
+    return round % ROUNDS_A_DRIVE == ROUNDS_A_DRIVE - 1 || (round > 0 && round >= quick_rounds);
+}
+
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
  * polls all channels, and waits for the ranks that the need names alone. */
 static bool wait_for_any(const back_need *need, void *data, size_t capacity, back_message *out)
@@ -210,10 +219,7 @@ static bool wait_for_any(const back_need *need, void *data, size_t capacity, bac
     double let_go_at = HELD_SECONDS;
 
     for (unsigned round = 0;; round++) {
-        const bool drives =
-            round % ROUNDS_A_DRIVE == ROUNDS_A_DRIVE - 1 || (round > 0 && round >= cairn_spins(back.process));
-
-        if (poll_channels(from, drives, data, capacity, out)) {
+        if (poll_channels(from, is_full_round(round), data, capacity, out)) {
             break;
         }
         rest(round);
