@@ -78,7 +78,6 @@ typedef struct cairn_scheduler_job {
     bool is_active;     /* it is in the queue, runs, or is leaving its nodes */
     bool is_waiting;    /* in the queue; a driver sets this if `restarts` does not count each requeue */
     bool forbids_requeue, is_held;
-    bool is_serial;      /* its array runs one task at a time */
     bool is_interrupted; /* by its time limit, a preemption or a lost node */
 } cairn_scheduler_job;
 

@@ -192,7 +192,6 @@ void slurm_parse_job(const char *text, cairn_scheduler_job *job)
     job->has_processes = slurm_job_is(job, "RUNNING") || slurm_job_is(job, "SUSPENDED") || slurm_job_is(job, "STOPPED");
     job->is_active = slurm_job_is_active(job);
     job->forbids_requeue = strcmp(FIELD("Requeue", word), "0") == 0;
-    job->is_serial = strcmp(FIELD("ArrayTaskThrottle", word), "1") == 0;
     job->is_held = strcmp(FIELD("Priority", word), "0") == 0;
     /* While a job leaves its nodes, its state is COMPLETING whatever the cause. */
     const bool is_preempted =

@@ -10,8 +10,8 @@ in_memory=yes
 command=(run --script --interval off --unless-done 0 --grace "$patience" -- sh -c
     'n=$SLURM_ARRAY_TASK_ID/$START; echo begun; until [ -e go ]; do sleep 0.1; done; echo "$n"')
 
-# One only shows which start has begun a run, and the other is for the mock of scontrol.
-export CAIRN_IGNORE_VARIABLES=START,THROTTLE
+# It only shows which start has begun a run.
+export CAIRN_IGNORE_VARIABLES=START
 
 # task NUMBER: the prefix of a cairn command in that task, in $in_task.
 task() {
@@ -45,15 +45,22 @@ expect_text "$err" 'this task of the array uses cairn-sh-task-0' "$what"
 expect_task 7 7/earlier
 expect_task 2 2/now
 
-what="one task at a time"
+what="a chain names its DIR"
 echo "- $what"
 fresh && task 1 && begin_and_stop "${in_task[@]}"
 SLURM_ARRAY_JOB_ID=5 expect_task 2 2/now
-task 3 && SLURM_ARRAY_JOB_ID=5 THROTTLE=1 run "${in_task[@]}" "${command[@]}"
-expect_code 2 "$what"
-expect_text "$err" 'the array runs one task at a time.* give --dir cairn-sh' "$what"
-SLURM_ARRAY_JOB_ID=5 THROTTLE=1 run "${in_task[@]}" run --dir cairn-sh "${command[@]:1}"
-expect_text "$out" '^1/earlier$' "$what: with --dir"
+task 3 && SLURM_ARRAY_JOB_ID=5 run "${in_task[@]}" run --dir cairn-sh "${command[@]:1}"
+expect_text "$out" '^1/earlier$' "$what"
+
+for system in 'SGE_JOB_SPOOL_DIR=/ JOB_ID=5 SGE_TASK_ID' 'PBS_JOBID=5 PBS_ARRAY_INDEX' \
+    'PBS_VERSION=TORQUE PBS_JOBID=5 PBS_ARRAYID' 'LSB_JOBID=5 LSB_JOBINDEX'; do
+    what="the tasks of ${system##* }"
+    echo "- $what"
+    read -ra first <<<"$system=1" && read -ra second <<<"$system=2"
+    fresh && begin_and_stop "${as_user[@]}" "${first[@]}" "$cairn"
+    START=now run "${as_user[@]}" "${second[@]}" "$cairn" "${command[@]}"
+    expect_text "$out" '^/now$' "$what"
+done
 
 what="a run from outside the array"
 echo "- $what"

@@ -7,7 +7,7 @@ mkdir -m 1777 "$queue" && mkdir -m 755 "$room/slurm"
 {
     printf '#!/bin/sh\ncat >"%s/$JOB"; echo "Submitted batch job $JOB"\n' "$queue" >"$room/slurm/sbatch"
     printf '#!/bin/sh\n[ "$2" != job ] || echo "%s"\n' \
-        'JobState=${STATE:-RUNNING} Requeue=1 Restarts=0 ArrayTaskThrottle=${THROTTLE:-0}' >"$room/slurm/scontrol"
+        'JobState=${STATE:-RUNNING} Requeue=1 Restarts=0 ArrayTaskThrottle=1' >"$room/slurm/scontrol"
 }
 printf '#!/bin/sh\n' >"$room/slurm/squeue"
 chmod 755 "$room"/slurm/*

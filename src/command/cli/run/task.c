@@ -2,8 +2,6 @@
  * so that a task which is submitted again resumes its run, as any repeated command does. */
 #include "command/cli/run/task.h"
 
-#include "command/scheduler/job.h"
-#include "command/supervisor/identity.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -88,37 +86,21 @@ static bool may_be_of_other(const char *dir)
     return may_be;
 }
 
-/* `--array=1-10%1` may be a sweep, or carry one run through several time limits. */
-static bool may_continue_chain(const char *dir, const char *const *job)
-{
-    cairn_run_record *record = NULL;
-    cairn_scheduler_job said;
-    const bool is_same = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished &&
-                         cairn_identity_same_arguments(&(cairn_identity){.job = job}, record);
-
-    cairn_run_record_free(record);
-    return is_same && cairn_scheduler_getenv(SCHEDULER_ARRAY_ID) != NULL &&
-           cairn_scheduler_read_job(cairn_scheduler_this_start().id, &said) && said.is_serial;
-}
-
-run_task_dir run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
+bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES])
 {
     char own[CAIRN_PATH_BYTES];
     uint64_t task = 0;
 
     if (!cairn_scheduler_array_task(&task)) {
-        return RUN_TASK_DIR_USUAL;
+        return false;
     }
     (void)cairn_path_format(own, NULL, "%s-task-%" PRIu64, dir, task);
     if (access(own, F_OK) != 0 && !may_be_of_other(dir) && claim(dir, task)) {
-        return RUN_TASK_DIR_USUAL;
-    }
-    if (access(own, F_OK) != 0 && may_continue_chain(dir, job)) {
-        return RUN_TASK_DIR_UNCLEAR;
+        return false;
     }
     (void)claim(own, task); /* the supervisor reports what is wrong with it */
     memcpy(dir, own, sizeof own);
-    return RUN_TASK_DIR_OWN;
+    return true;
 }
 
 bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual)

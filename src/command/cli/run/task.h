@@ -5,14 +5,9 @@
 
 #include "foundation/os/path.h"
 
-typedef enum run_task_dir {
-    RUN_TASK_DIR_USUAL,  /* outside an array, for its first task, and in a task's own working directory */
-    RUN_TASK_DIR_OWN,    /* "-task-N" has been appended */
-    RUN_TASK_DIR_UNCLEAR /* the tasks run one at a time, and an earlier one has left `job` unfinished */
-} run_task_dir;
-
-/* `dir` is the usual default. */
-run_task_dir run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job);
+/* `dir` is the usual default. It stays outside an array, for its first task, and in a task's own
+ * working directory. Returns whether "-task-N" has been appended. */
+bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES]);
 /* Writes the DIR that this task has from an earlier start, or `usual` outside an array. Returns
  * false if that is another task's. Nothing is created. */
 bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual);

@@ -329,16 +329,7 @@ static int choose_default(runs_choice *c)
     int status = TRY_NEXT;
 
     run_default_dir(c->usual, c->settings);
-    const run_task_dir of_task = run_choose_task_dir(c->usual, options->job);
-
-    if (of_task == RUN_TASK_DIR_UNCLEAR) {
-        cairn_notify(CAIRN_ERROR,
-                     "the array runs one task at a time, and another has left the run in %s unfinished. To continue "
-                     "it, give --dir %s. If each task is a case of its own, give each its own --dir",
-                     c->usual, c->usual);
-        return CAIRN_EXIT_USAGE;
-    }
-    if (of_task == RUN_TASK_DIR_OWN && !options->quiet) {
+    if (run_choose_task_dir(c->usual) && !options->quiet) {
         cairn_notify(CAIRN_NOTE, "the default DIR is another run's, so this task of the array uses %s", c->usual);
     }
     find_closest(c, &s);
