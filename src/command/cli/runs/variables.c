@@ -24,36 +24,41 @@
 #define SUM_DIGITS ((size_t)8)
 #define NAMED_MAX  3
 
-/* A name here is never seen to differ, so no pattern may cover a likely parameter of a program. */
+/* These change within a session without the user's doing, or a resumed run takes them anew. A name
+ * here is never seen to differ, so no pattern may cover a likely parameter of a program. */
 static const char *const ignored[] = {
-    /* Shells and logins. */
-    "_ __* PWD OLDPWD SHLVL SHELL SHELLOPTS BASHOPTS BASH_* ZSH* ZDOTDIR FPATH PS[0-4] PROMPT_COMMAND HISTSIZE "
-    "HISTFILE* HISTCONTROL HISTTIMEFORMAT HOME USER USERNAME LOGNAME MAIL HOSTNAME HOSTTYPE REMOTEHOST MOTD_SHOWN "
-    "TMPDIR LANG SSH_* SUDO_* MOSH_* KRB5CCNAME GPG_* XDG_* DBUS_* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM "
-    "MANAGERPID MEMORY_PRESSURE_* SELINUX_* EDITOR VISUAL PAGER BROWSER LESS LESSOPEN LESSCLOSE MANPATH INFOPATH "
-    "ATUIN_* STARSHIP_* DIRENV_* P9K_* _P9K_* FNM_* DEBUGINFOD_URLS",
-    "LC_ALL LC_CTYPE LC_COLLATE LC_MESSAGES LC_MONETARY LC_NUMERIC LC_TIME LC_ADDRESS LC_IDENTIFICATION "
-    "LC_MEASUREMENT LC_NAME LC_PAPER LC_TELEPHONE LC_TERMINAL* LC_BYOBU",
+    /* Shells and their prompts. */
+    "_ __* PWD OLDPWD SHLVL SHELLOPTS BASHOPTS BASH_* ZSH* FPATH PS[0-4] PROMPT_COMMAND TMPDIR MANPATH INFOPATH "
+    "ATUIN_* STARSHIP_* DIRENV_* P9K_* _P9K_* FNM_* SUDO_*",
+    /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
+    "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
+    "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
+    "CONDA_SHLVL CONDA_PREFIX_[0-9]* APPTAINER_* SINGULARITY_* ENROOT_*",
+    /* The settings of Cairn and of its transport. */
+    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_* FI_* UCX_*",
+};
+
+/* A session sets these by itself, so only a change within one session is the user's. */
+static const char session_names[] =
+    /* Logins. */
+    "SHELL ZDOTDIR HISTSIZE HISTFILE* HISTCONTROL HISTTIMEFORMAT HOME USER USERNAME LOGNAME MAIL HOSTNAME HOSTTYPE "
+    "REMOTEHOST MOTD_SHOWN LANG SSH_* MOSH_* KRB5CCNAME GPG_* XDG_* DBUS_* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM "
+    "MANAGERPID MEMORY_PRESSURE_* SELINUX_* EDITOR VISUAL PAGER BROWSER LESS LESSOPEN LESSCLOSE DEBUGINFOD_URLS "
     /* Terminals and desktops. */
     "TERM TERM_PROGRAM* TERM_SESSION_ID TERMCAP TERMINFO* TERMINAL_EMULATOR TERMINATOR_* COLORTERM COLORFGBG "
     "LS_COLORS TTY TMUX TMUX_* STY ZELLIJ* BYOBU_* DISPLAY WAYLAND_DISPLAY XAUTHORITY WINDOWID "
     "WINDOWPATH SESSION_MANAGER DESKTOP_* GDMSESSION GNOME_* GIO_* GTK_* KDE_* KONSOLE_* SHELL_SESSION_ID VTE_* "
     "XTERM_* KITTY_* ALACRITTY_* WEZTERM_* GHOSTTY_* TILIX_* ITERM_* WT_SESSION WT_PROFILE_ID WSL* SWAYSOCK I3SOCK "
-    "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER*",
+    "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER* LC_TERMINAL* LC_BYOBU "
     /* Containers and clouds. */
-    "container container_uuid CONTAINER_ID CONTAINER_NAME APPTAINER_* SINGULARITY_* ENROOT_* KUBERNETES_* "
-    "POD_NAME POD_IP POD_UID MY_POD_* MY_NODE_NAME K8S_* "
-    " *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
-    "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT",
-    /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
-    "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
-    "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
-    "CONDA_SHLVL CONDA_PREFIX_[0-9]*",
-    /* The settings of Cairn and of its transport, which a resumed run takes anew. */
-    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_* FI_* UCX_*",
-    /* Credentials are renewed, and not even a checksum of them is to be stored. */
-    "*PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN",
-};
+    "container container_uuid CONTAINER_ID CONTAINER_NAME KUBERNETES_* POD_NAME POD_IP POD_UID MY_POD_* MY_NODE_NAME "
+    "K8S_* *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
+    "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT";
+
+/* A session may bring these along, as ssh does with the locale and a pod with renewed credentials.
+ * They are the user's if they were set after the session had begun. */
+static const char personal_names[] =
+    "LC_* *PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN";
 
 /* A new session changes these, but a user may also do so to get another result. */
 static const char volatile_names[] =
@@ -187,8 +192,10 @@ runs_variables runs_variables_describe(void)
 {
     const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
     const runs_session session = runs_session_find();
-    runs_variables variables = {
-        .session = session.id, .job = job != NULL ? sum_of(job) + UINT64_C(1) : 0, .has_script = session.has_script};
+    runs_variables variables = {.session = session.id,
+                                .job = job != NULL ? sum_of(job) + UINT64_C(1) : 0,
+                                .has_script = session.has_script,
+                                .has_all = 1};
     char host[CAIRN_HOST_NAME_BYTES];
     char name[NAME_BYTES];
 
@@ -259,6 +266,18 @@ static cairn_likeness judge(const comparison *c, const char *name, const char *b
     const bool is_same_session = c->stored->session == c->present->session;
     const bool is_same_job = c->present->job != 0 && c->stored->job == c->present->job;
 
+    if (matches(name, session_names)) {
+        return is_same_session && c->stored->has_all != 0 ? RUNS_DOUBTFUL : RUNS_SAME;
+    }
+    if (matches(name, personal_names)) {
+        /* A requeued script fetches its credentials again. */
+        const bool is_by_user = is_same_session || (!is_same_job && (was_set(before) || was_set(now)));
+
+        if (c->stored->has_all == 0) {
+            return RUNS_SAME;
+        }
+        return is_by_user ? RUNS_DOUBTFUL : RUNS_ALIKE;
+    }
     if (matches(name, volatile_names)) {
         return is_same_session ? RUNS_DOUBTFUL : RUNS_ALIKE;
     }
@@ -291,6 +310,9 @@ static void compare_one(comparison *c, const char *before, const char *now)
     }
     const cairn_likeness likeness = judge(c, name, before, now);
 
+    if (likeness == RUNS_SAME) {
+        return;
+    }
     if (c->activation[0] == '\0' && matches(name, activation_names)) {
         memcpy(c->activation, name, sizeof name);
     }
@@ -341,13 +363,13 @@ runs_difference runs_variables_compare(const runs_variables *stored, const runs_
 typedef struct stored_variables {
     char *run;
     cairn_strings variables;
-    uint64_t session, job, has_script;
+    uint64_t session, job, has_script, has_all;
 } stored_variables;
 
 #define MEMBER(type, field) CAIRN_MEMBER(stored_variables, type, field)
 
-static const cairn_member members[] = {MEMBER(TEXT, run), MEMBER(NUMBER, session), MEMBER(NUMBER, job),
-                                       MEMBER(NUMBER, has_script), MEMBER(LIST, variables)};
+static const cairn_member members[] = {MEMBER(TEXT, run),          MEMBER(NUMBER, session), MEMBER(NUMBER, job),
+                                       MEMBER(NUMBER, has_script), MEMBER(NUMBER, has_all), MEMBER(LIST, variables)};
 static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 
 cairn_status runs_variables_read(const char *dir, const char *run, runs_variables *variables, cairn_error *error)
@@ -360,7 +382,7 @@ cairn_status runs_variables_read(const char *dir, const char *run, runs_variable
     const bool is_of_run = stored.run != NULL && strcmp(stored.run, run) == 0;
 
     free(stored.run);
-    *variables = (runs_variables){stored.variables, stored.session, stored.job, stored.has_script};
+    *variables = (runs_variables){stored.variables, stored.session, stored.job, stored.has_script, stored.has_all};
     if (status != CAIRN_OK) {
         return status;
     }
@@ -376,8 +398,8 @@ cairn_status runs_variables_read(const char *dir, const char *run, runs_variable
 
 cairn_status runs_variables_write(const char *dir, const char *run, const runs_variables *variables, cairn_error *error)
 {
-    const stored_variables stored = {(char *)run, variables->list, variables->session, variables->job,
-                                     variables->has_script};
+    const stored_variables stored = {(char *)run,    variables->list,       variables->session,
+                                     variables->job, variables->has_script, variables->has_all};
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_VARIABLES, NULL);

@@ -1,9 +1,8 @@
 /* The environment as a part of a run's command. Only names and short checksums are kept.
  *
- * The variables that logins, terminals, containers and batch systems are known to set are left out.
- * Any other may be a parameter of the program. A session is a login, a terminal, a container or one
- * start of a batch job: what has been set since it began is the user's, and what it has inherited
- * may be anyone's. */
+ * The variables that shells and batch systems change by themselves are left out. Any other may be a
+ * parameter of the program. A session is a login, a terminal, a container or one start of a batch
+ * job: what has been set since it began is the user's, and what it has inherited may be anyone's. */
 #ifndef CAIRN_CLI_RUNS_VARIABLES_H
 #define CAIRN_CLI_RUNS_VARIABLES_H
 
@@ -21,6 +20,7 @@ typedef struct runs_variables {
     uint64_t session;    /* identifies it */
     uint64_t job;        /* identifies the batch job, through all its starts; 0: there is none */
     uint64_t has_script; /* 1: the session has begun with that job's script */
+    uint64_t has_all;    /* 0: the list has no variables of logins, no locale and no credentials */
 } runs_variables;
 
 /* Describes this process. The caller frees the list, and checks whether it has failed. */
