@@ -76,7 +76,7 @@ struct cairn_process {
         CAIRN_OWNED uint32_t *hosts; /* [peers] by ranks of the launch; see cairn_host_of */
 
         /* The run. */
-        char dir[3072]; /* "": there are no snapshots and no coordination service */
+        char dir[CAIRN_DIR_BYTES]; /* "": there are no snapshots and no coordination service */
         char run[CAIRN_RUN_BYTES];
         char job[128];
         char **arguments;

@@ -72,6 +72,41 @@ expect_dirs 1
 typed 'SEED=1 LICENCE=hunter2 cairn ./sim' SITE_TICKET=b 'CAIRN_IGNORE_VARIABLES=X,SITE_*'
 expect_case 1 "$out" 1
 
+section "a password, a locale and a login's variable count if the user changes them"
+stopped 1 'DB_PASSWORD=hunter2 LC_ALL=C cairn ./sim 1'
+for changed in 'DB_PASSWORD=hunter3 LC_ALL=C' 'DB_PASSWORD=hunter2 LC_ALL=POSIX'; do
+    typed "$changed cairn ./sim 1"
+    expect_code 2 "$what: $changed"
+    expect_text "$err" 'in .(DB_PASSWORD|LC_ALL)\.' "$what: $changed"
+    expect_no_text "$err" hunter "$what: $changed"
+done
+stopped 2 'cairn ./sim 2; DISPLAY=:7 cairn ./sim 2' LC_TIME=C SITE_SECRET=a
+expect_text "$err" 'differs from this command in .DISPLAY' "$what"
+typed 'cairn ./sim 2' LC_TIME=POSIX SITE_SECRET=b LANG=POSIX DISPLAY=:8
+expect_case 2 "$out" 1
+
+section "a repeated line keeps its options, and their hook moves with the directory"
+mkdir -m 777 "$work/case" && cp -p "$work/sim" "$work/case" && ln -s ../starts-1 "$work/case/starts-1"
+printf '#!/bin/sh\necho "$0" >>%s/calls\n' "$work" >"$work/case/hook" && chmod 755 "$work/case/hook"
+ln -s held "$work/case/hold-1"
+running 1 'cd case; cairn --hook ./hook --pause-clock ./sim 1'
+typed 'cd case; cairn stop' && finish
+typed 'rm case/hold-1; mv case moved; cd moved; cairn ./sim 1'
+expect_case 1 "$out" 1
+expect_text "$work/calls" /moved/ "$what"
+expect_text "$work/moved/cairn-sim/invocation.json" '"pause-clock"' "$what"
+
+section "a note and a plot beside a Python script"
+printf '%s\n' 'import json, os' 'os.system("./sim " + open("case.txt").read())' >"$work/fit.py"
+echo 1 >"$work/case.txt"
+stopped 1 'cairn python3 fit.py'
+typed 'echo a >notes.txt; echo b >plot.png; echo c >plot.py; cairn python3 fit.py'
+expect_case 1 "$out" 1
+
+section "time reports the usage of the command"
+typed 'TIMEFORMAT=%3U; time cairn python3 -c "while __import__(\"os\").times().user < 0.5: sum(range(9999))"'
+awk 'END { exit !($1 >= 0.5) }' "$err" || fail "$what"
+
 section "a list of variables that is damaged, or is another run's"
 stopped 1 'SEED=1 cairn ./sim'
 truncate -s 50 "$work/cairn-sim/invocation.variables"

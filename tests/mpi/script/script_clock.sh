@@ -72,11 +72,11 @@ await_text "$out" remembered
 await_text "$err" 'warning: .*--pause-clock may not reach bash'
 stop_run "$dir"
 
-what="without it the clock is true, and the resume names the jump"
+what="with --no-pause-clock the clock is true, and the resume names the jump"
 echo "- $what"
 touch "$room/third"
 wait_in_queue && wait_in_queue # A jump of less than 10 s is not named.
-run_transparent --script --interval off -- "$job"
+run_transparent --script --interval off --no-pause-clock -- "$job"
 expect_code 0 "$what"
 expect_text "$out" '^forgotten lags by 0$' "$what"
 expect_text "$err" 'resuming the unfinished run .* time of day jumps by [0-9].*--pause-clock' "$what"

@@ -1,4 +1,5 @@
-/* What a start leaves in DIR for `cairn resume`: which options and variables, and in what form. */
+/* What a start leaves in DIR for `cairn resume` and for a repeated line: which options and
+ * variables, and in what form. */
 #ifndef CAIRN_CLI_RUN_REMEMBER_H
 #define CAIRN_CLI_RUN_REMEMBER_H
 
@@ -13,6 +14,15 @@ bool run_is_one_time(const cairn_usage_row *row);
 bool run_is_remembered_variable(const char *variable);
 /* Whether it is a list of directories, such as PATH. */
 bool run_is_search_path(const char *variable);
+
+/* Whether a line with the options `given` keeps a remembered one. It does unless it gives that or
+ * its opposite, or the option says how ranks are launched, which the line itself does. */
+bool run_keeps_option(const cairn_strings *given, const char *option);
+/* If the line continues saved processes, adds the options that it keeps. These point into `stored`,
+ * which the caller frees. Returns RUN_CONTINUE or an exit status. */
+int run_recall_options(run_settings *settings, cairn_invocation *stored);
+/* Replaces a hook inside the old working directory by the one in `workdir`, if that exists. */
+void run_move_hook(cairn_invocation *stored, const char *workdir);
 
 /* Describes this start, but for its standard input. Call it in the job's working directory. Returns
  * false with errno set. */

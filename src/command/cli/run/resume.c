@@ -392,6 +392,7 @@ static int merge_options(resumption *r)
     cairn_strings given = r->settings.given;
     int status = RUN_CONTINUE;
 
+    run_move_hook(&r->stored, r->workdir);
     for (size_t i = 0; i < given.count; i++) {
         cairn_strings_remove(stored, given.items[i]);
     }

@@ -2,6 +2,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
+#include "command/cli/run/limits.h"
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
@@ -37,7 +38,6 @@
 #include <unistd.h>
 
 #define CONTINUE       RUN_CONTINUE
-#define DIR_HEADROOM   128 /* for the names of the files in DIR */
 #define LOCAL_PATH_MAX 3000
 #define REFUSE(...)    cairn_cli_usage_error(line->settings.usage->name, __VA_ARGS__)
 #define FINAL_FROM_MAX UINT64_C(1000000000000000)
@@ -94,8 +94,14 @@ static int resolve_dir(command_line *line)
         return REFUSE("--dir: %s", error.text);
     }
     options->dir = line->dir;
-    return strlen(line->dir) + DIR_HEADROOM > sizeof line->dir ? REFUSE("--dir %s: the path is too long", given)
-                                                               : CONTINUE;
+    return CONTINUE;
+}
+
+static int check_limits(command_line *line)
+{
+    cairn_error error;
+
+    return run_check_limits(&line->settings.run, &error) == CAIRN_OK ? CONTINUE : REFUSE("%s", error.text);
 }
 
 static cairn_run_kind kind_of(const run_settings *settings)
@@ -184,8 +190,7 @@ static int leave_requeued_script(command_line *line)
     return CONTINUE;
 }
 
-/* Where no process is saved, Cairn starts the program again in any case. `cairn resume` has taken
- * the remembered options itself, and may have been told to forget this one. */
+/* Where no process is saved, Cairn starts the program again in any case. */
 static int resolve_own_restart(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
@@ -197,8 +202,7 @@ static int resolve_own_restart(command_line *line)
         options->own_restart = false;
         return CONTINUE;
     }
-    options->own_restart = options->own_restart || options->resume_arguments != NULL ||
-                           (!options->is_resume && cairn_own_restart_is_remembered(options));
+    options->own_restart = options->own_restart || options->resume_arguments != NULL;
     return CONTINUE;
 }
 
@@ -331,7 +335,7 @@ static int check_snapshots(command_line *line)
                       options->interval);
     }
     if (options->local != NULL && (options->local[0] != '/' || strlen(options->local) >= LOCAL_PATH_MAX)) {
-        return REFUSE("--local %s: must be an absolute path", options->local);
+        return REFUSE("--local %s: must be an absolute path of less than %d bytes", options->local, LOCAL_PATH_MAX);
     }
     if ((intervals.local >= 0) != (options->local != NULL)) {
         return REFUSE("--local PATH and --interval local=SECONDS need each other");
@@ -566,10 +570,10 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
     static line_step *const steps[] = {
-        resolve_job,         resolve_dir,      resolve_from,          resolve_kind,      follow_origin,
-        resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent, resolve_hook,
-        check_undo_files,    check_others,     leave_requeued_script, describe,          redirect_job_files,
-        make_resumed_job};
+        resolve_job,        resolve_dir,         resolve_from,     resolve_kind,          follow_origin,
+        check_limits,       resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent,
+        resolve_hook,       check_undo_files,    check_others,     leave_requeued_script, describe,
+        redirect_job_files, make_resumed_job};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
@@ -703,6 +707,7 @@ int run_start(const run_settings *settings)
                                      cairn_program_name());
     }
     run_settings placed = *settings;
+    cairn_invocation remembered = {0};
     runs_choice choice;
     cairn_error error;
 
@@ -724,6 +729,9 @@ int run_start(const run_settings *settings)
     }
     int status = runs_choice_begin(&choice, &placed);
 
+    if (status == CONTINUE) {
+        status = run_recall_options(&placed, &remembered);
+    }
     if (status == CONTINUE && placed.complete != NULL) {
         status = placed.complete(&placed);
     }
@@ -734,6 +742,7 @@ int run_start(const run_settings *settings)
         status = start_in_dir(&placed);
     }
     runs_choice_end(&choice, status);
+    cairn_invocation_free(&remembered);
     cairn_strings_free(&placed.given);
     if (status == RUN_WRONG_GUESS && choice.has_made_dir &&
         settings->run.dir == NULL) { /* a run with ranks may have another default DIR */

@@ -9,32 +9,12 @@
 /* Cairn cannot see the program's progress, and assumes some after this time. */
 #define PROGRESS_SECONDS 1800.0
 
-static bool is_interrupted_attempt(const cairn_run_options *options, const cairn_run_record *record)
+bool cairn_own_restart_follows(const cairn_run_options *options, const cairn_run_record *record)
 {
-    if (record == NULL || record->finished || options->start_over) {
+    if (!options->own_restart || options->kind.is_step || record == NULL || record->finished || options->start_over) {
         return false;
     }
     return cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record);
-}
-
-bool cairn_own_restart_follows(const cairn_run_options *options, const cairn_run_record *record)
-{
-    return options->own_restart && !options->kind.is_step && is_interrupted_attempt(options, record);
-}
-
-bool cairn_own_restart_is_remembered(const cairn_run_options *options)
-{
-    cairn_run_record *record = NULL;
-    cairn_invocation last = {0};
-
-    (void)cairn_run_record_read(options->dir, &record, NULL);
-    const bool is = is_interrupted_attempt(options, record) &&
-                    cairn_invocation_read(options->dir, &last, NULL) == CAIRN_OK &&
-                    cairn_strings_find(&last.options, "own-restart") != NULL;
-
-    cairn_invocation_free(&last);
-    cairn_run_record_free(record);
-    return is;
 }
 
 uint32_t cairn_own_restart_failures(const cairn_attempts *attempts, double seconds)

@@ -24,8 +24,6 @@ typedef struct cairn_attempts {
 
 /* Whether the run in DIR, which may be NULL, is an interrupted attempt of this command. */
 bool cairn_own_restart_follows(const cairn_run_options *options, const cairn_run_record *record);
-/* Whether DIR has such a run, and that had the option. A repeated line must then have it too. */
-bool cairn_own_restart_is_remembered(const cairn_run_options *options);
 /* The failures that count against --restarts, before that of an attempt which has lasted so long. */
 uint32_t cairn_own_restart_failures(const cairn_attempts *attempts, double seconds);
 /* A descriptor above 2 from which the command has taken input that it could not get again, or -1. */

@@ -68,5 +68,6 @@ expect_count "$err" "^cairn: run: Cairn's MPI library has failed in rank 0" 1
 afresh "a limit on file sizes that is too low"
 as_user+=(prlimit --fsize=$((14 << 20)))
 run_transparent -n 1 -- true
-expect_count "$err" '^cairn: run: rank 0 cannot start the program: .*ulimit -f' 1
+expect_code 2 "$what"
+expect_count "$err" '^cairn: run: the hard limit on file sizes .ulimit -f. must be at least' 1
 report
