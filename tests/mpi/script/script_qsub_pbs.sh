@@ -128,6 +128,16 @@ typed timeout "$patience" cairn qsub -W block=true -l mem=1gb --resume "$id" >/d
 grep -v 'cairn: ' "$work/job.sh.o$number" >"$work/printed"
 expect_file_is printed 'begin ' complaint 'step '
 
+begin_case "the same line resumes a deleted job" again && write_script
+id=$(typed cairn qsub -joe -l walltime=3600 job.sh) || give_up "$what: cairn qsub"
+until_true 30 grep -qs complaint "$room/pbs/jobs/${id%.*}/OU" || give_up "$what: the script does not begin"
+typed qdel "$id"
+until_true 30 is_queue_empty || give_up "$what: the job does not end"
+ln -s open "$work/gate"
+typed timeout "$patience" cairn qsub -W block=true -joe -l walltime=3600 job.sh >/dev/null || fail "$what"
+grep -v 'cairn: ' "$work/job.sh.o${id%.*}" >"$work/printed"
+expect_file_is printed 'begin ' complaint 'step '
+
 begin_case "an interrupted block=true deletes the job once" interrupted && write_script
 env -C "$work" cairn qsub -joe -W block=true -l walltime=3600 -o "head:$work/log" job.sh >"$work/id" &
 submitter=$!

@@ -5,9 +5,10 @@
  * Options come from the script's directives, the environment and the command line, and are merged
  * in that order. Those that every job of the run needs go into the submission. Those for the first
  * job only, such as --dependency, go into `words`. With --resume, the submission that DIR has
- * stored takes the place of the script. */
+ * stored takes the place of the script. A repeated line resumes its run too (repeat.h). */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/limits.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/time_limit.h"
 #include "command/cli/runs/directory.h"
@@ -15,6 +16,7 @@
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/sbatch/index.h"
 #include "command/cli/sbatch/job/guard.h"
+#include "command/cli/sbatch/repeat.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/script/path.h"
 #include "command/cli/sbatch/stand_in.h"
@@ -39,6 +41,7 @@
 
 #define CONTINUE         RUN_CONTINUE
 #define SCRIPT_BYTES_MAX ((size_t)16 << 20)
+#define ID_PATH_BYTES    32 /* for "/.cairn/ID/TASK" */
 #define GRACE_DEFAULT    "90"
 #define REFUSE(...)      cairn_cli_usage_error(submitter()->command, __VA_ARGS__)
 
@@ -50,6 +53,7 @@ typedef struct call {
     cairn_strings seen; /* of all three, by sbatch's precedence */
     batch_submission submission;
     batch_state state;   /* of the run that is resumed */
+    batch_queued queued; /* what DIR is told of this command */
     cairn_strings words; /* for the command, in this job only */
     bool resumes;
     bool stands_in; /* for sbatch itself (stand_in.h) */
@@ -176,7 +180,7 @@ static int read_script(call *c)
         status = fail("", error.text);
     } else {
         status = take_script(c, path != NULL ? path : unnamed, text, bytes);
-        script_path_note(&c->submission, c->syntax == NULL ? path : NULL);
+        script_path_note(&c->submission, path);
     }
     free(text);
     return status;
@@ -274,6 +278,11 @@ static int recall_script(call *c)
         c->state.error = NULL;
     }
     submitter()->continue_job(&c->state, &c->submission, &c->words);
+    if (script_path_is_edited(&c->submission)) {
+        fprintf(stderr, "cairn: %s: warning: the script %s has changed, but the run keeps the earlier text\n",
+                submitter()->command, c->submission.name);
+    }
+    (void)FIELDS_READ(dir, &c->queued, NULL);
     return followed == CAIRN_OK ? check_resumable(dir) : fail("", error.text);
 }
 
@@ -404,6 +413,82 @@ static int read_own_options(call *c)
     cairn_strings_free(&implied);
     free((void *)words);
     return status;
+}
+
+/* The options that a resume has added are kept too. */
+static int continue_run(call *c, const char *dir)
+{
+    batch_submission stored = {0};
+    cairn_error error;
+
+    if (FIELDS_READ(dir, &stored, &error) != CAIRN_OK || FIELDS_READ(dir, &c->state, &error) != CAIRN_OK) {
+        FIELDS_FREE(&stored);
+        return fail("", error.text);
+    }
+    for (size_t i = stored.options.count; i-- > 0;) { /* the last of a name counts */
+        if (run_keeps_option(&c->submission.options, stored.options.items[i])) {
+            cairn_strings_add(&c->submission.options, "%s", stored.options.items[i]);
+        }
+    }
+    FIELDS_FREE(&stored);
+    c->submission.continues = true;
+    if (follow_move(c, dir, &error) != CAIRN_OK) {
+        return fail("", error.text);
+    }
+    submitter()->continue_job(&c->state, &c->submission, &c->words);
+    return CONTINUE;
+}
+
+/* Each task of an array decides for itself whether it continues (job/begin.c). */
+static int continue_array(call *c, const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_strings tasks = {0};
+
+    c->submission.repeats = true;
+    (void)(request_has(&c->seen, "test-only") || chain_list_tasks(dir, &tasks));
+    FIELDS_EACH(task, tasks) {
+        (void)cairn_stop_clear(task);
+        (void)cairn_rundir_path(path, task, RUNDIR_SBATCH_QUEUED, NULL); /* it names the job of an earlier --resume */
+        (void)unlink(path);
+    }
+    cairn_strings_free(&tasks);
+    return CONTINUE;
+}
+
+/* A workflow tool, or a script that submits itself, means a new job with each call. */
+static int follow_repeated_line(call *c)
+{
+    const char *const workdir = request_value(&c->seen, "chdir");
+    char parent[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (c->resumes) {
+        return CONTINUE;
+    }
+    repeat_describe(&c->queued, &c->submission, &c->seen);
+    if (c->queued.variables.has_failed) {
+        return fail("", "no memory for the environment");
+    }
+    if (c->stands_in || cairn_config_is_set(CONFIG_SUBMISSION)) {
+        return CONTINUE;
+    }
+    if (cairn_path_absolute(parent, workdir != NULL ? workdir : c->submission.cwd, &error) != CAIRN_OK) {
+        return fail("", error.text);
+    }
+    const int status = repeat_find(&c->queued, &c->submission, index_parent(parent, parent, false),
+                                   request_has(&c->seen, "test-only"), dir);
+
+    if (status != CONTINUE || dir[0] == '\0') {
+        return status;
+    }
+    if (c->submission.dir == NULL) {
+        FIELDS_SET(&c->submission, parent, "%s", parent);
+    }
+    FIELDS_SET(&c->submission, dir, "%s", dir);
+    (void)FIELDS_READ(dir, &c->queued, NULL); /* the run keeps the variables with which it has begun */
+    return request_has(&c->seen, "array") ? continue_array(c, dir) : continue_run(c, dir);
 }
 
 static int imply_paused_clock(call *c)
@@ -574,10 +659,14 @@ static int complete(call *c)
 
     if (cairn_random(&token, sizeof token, &error) != CAIRN_OK ||
         cairn_path_absolute(path, workdir != NULL ? workdir : c->submission.cwd, &error) != CAIRN_OK ||
-        (dir != NULL && !c->resumes &&
+        (dir != NULL && !c->submission.continues &&
          (contents_check_dir(dir, request_has(&c->seen, "array"), &error) != CAIRN_OK ||
           contents_check_free(dir, &c->submission, &error) != CAIRN_OK))) {
         return fail("", error.text);
+    }
+    if (!c->resumes &&
+        run_check_dir_length(dir != NULL ? dir : path, ID_PATH_BYTES, "--cairn-dir", &error) != CAIRN_OK) {
+        return REFUSE("%s", error.text);
     }
     if (dir == NULL) {
         FIELDS_SET(&c->submission, parent, "%s", index_parent(path, path, !request_has(&c->seen, "test-only")));
@@ -591,7 +680,7 @@ static int complete(call *c)
     FIELDS_SET(&c->submission, cairn, "%s", path);
     FIELDS_SET(&c->submission, token, "%016" PRIx64, token);
     c->submission.time_ns = cairn_wall_ns();
-    if (!c->resumes) {
+    if (!c->submission.continues) {
         warn(c);
     }
     return CONTINUE;
@@ -600,28 +689,29 @@ static int complete(call *c)
 /* ---------------------------------------------------------------- the submission */
 
 /* From now on the job's id leads to DIR. A working directory that is missing is not created. */
-static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
+static void note_job(call *c, const char *id, char dir[CAIRN_PATH_BYTES])
 {
+    batch_queued *const queued = &c->queued;
     char workdir[CAIRN_PATH_BYTES];
-    batch_queued queued = {.token = c->submission.token,
-                           .job = id,
-                           .system = c->submission.system,
-                           .is_array = request_has(&c->seen, "array")};
 
+    queued->token = c->submission.token;
+    FIELDS_SET(queued, job, "%s", id);
+    queued->system = c->submission.system;
+    queued->is_array = request_has(&c->seen, "array");
+    cairn_strings_free(&queued->words);
     (void)(c->submission.dir != NULL ? cairn_path_format(dir, NULL, "%s", c->submission.dir)
                                      : cairn_path_format(dir, NULL, "%s/%s", c->submission.parent, id));
-    cairn_strings_add(&queued.words, "%s", submitter()->command);
+    cairn_strings_add(&queued->words, "%s", submitter()->command);
     if (c->submission.name != NULL) {
-        cairn_strings_add(&queued.words, "%s", c->submission.name);
+        cairn_strings_add(&queued->words, "%s", c->submission.name);
     }
-    fields_add_all(&queued.words, &c->submission.arguments);
+    fields_add_all(&queued->words, &c->submission.arguments);
     if ((c->submission.dir != NULL || access(cairn_path_parent(workdir, c->submission.parent), F_OK) == 0) &&
         cairn_rundir_make(dir, NULL) == CAIRN_OK) {
-        (void)FIELDS_WRITE(dir, &queued, &(cairn_error){0});
+        (void)FIELDS_WRITE(dir, queued, &(cairn_error){0});
         runs_directory_publish(dir);
     }
     index_add(c->submission.index, id, dir);
-    FIELDS_FREE(&queued);
 }
 
 static bool would_accept(call *c, const char *requeue)
@@ -722,17 +812,9 @@ static int show_help(call *c)
 
 static int run_steps(const cairn_usage *usage, const char *const *words, bool stands_in)
 {
-    static int (*const steps[])(call *) = {show_help,
-                                           get_script,
-                                           merge_requests,
-                                           choose_requeue,
-                                           read_own_options,
-                                           imply_paused_clock,
-                                           check_own_options,
-                                           read_withheld,
-                                           add_first_words,
-                                           complete,
-                                           submit};
+    static int (*const steps[])(call *) = {
+        show_help,          get_script,        merge_requests, choose_requeue,  read_own_options, follow_repeated_line,
+        imply_paused_clock, check_own_options, read_withheld,  add_first_words, complete,         submit};
     call c = {.usage = usage, .syntax = submitter()->syntax, .stands_in = stands_in};
     int status = CONTINUE;
 
@@ -747,6 +829,7 @@ static int run_steps(const cairn_usage *usage, const char *const *words, bool st
     cairn_strings_free(&c.seen);
     FIELDS_FREE(&c.submission);
     FIELDS_FREE(&c.state);
+    FIELDS_FREE(&c.queued);
     cairn_strings_free(&c.words);
     return status;
 }

@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/contents.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/record.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -54,6 +55,20 @@ bool contents_is_own_status(const char *dir, int status)
     }
     return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status &&
            !cairn_requeued_is_pending(dir);
+}
+
+bool contents_has_saved_work(const char *dir)
+{
+    cairn_run_record *record = NULL;
+    batch_state state = {0};
+    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
+                     cairn_run_has_work(cairn_run_facts_of(dir, record)) &&
+                     FIELDS_READ(dir, &state, NULL) == CAIRN_OK &&
+                     !(state.status.is_set && contents_is_own_status(dir, (int)state.status.value));
+
+    FIELDS_FREE(&state);
+    cairn_run_record_free(record);
+    return has;
 }
 
 static uint64_t newest_snapshot(const char *dir)

@@ -5,6 +5,8 @@
 #include "command/cli/sbatch/fields.h"
 
 bool contents_is_finished(const char *dir);
+/* Whether a resume would continue with saved work, and the script has not ended by itself. */
+bool contents_has_saved_work(const char *dir);
 uint32_t contents_launches(const char *dir);
 /* Whether the script has itself ended the run with this status, which may be any. */
 bool contents_is_own_status(const char *dir, int status);

@@ -73,7 +73,8 @@ const cairn_usage cairn_sbatch_usage = {
     .synopsis = "cairn sbatch [OPTIONS] [SCRIPT [ARGS]]",
     .about = "Submit a script as sbatch does. The script and the programs that it launches are saved before the time "
              "limit, and the job is requeued, or followed by a new one, until the script has ended. A preemption or a "
-             "lost node is survived likewise. scancel and `cairn stop JOBID` end the job after a last snapshot.",
+             "lost node is survived likewise. scancel and `cairn stop JOBID` end the job after a last snapshot, and "
+             "the same line then resumes it.",
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_FILE,
@@ -130,7 +131,7 @@ const cairn_usage cairn_qsub_usage = {
     .about = "Submit a script as the qsub of Grid Engine, OpenPBS or PBS Professional does. The script and the "
              "programs that it launches are saved before the time limit. Grid Engine then requeues the job, and on "
              "PBS a new job follows, until the script has ended. qdel and `cairn stop JOBID` end the job after a "
-             "last snapshot. The variables CAIRN_* are those of `cairn sbatch`.",
+             "last snapshot, and the same line then resumes it. The variables CAIRN_* are those of `cairn sbatch`.",
     .rows = qsub_rows,
     .statuses = qsub_statuses,
     .operands = USAGE_FILE,

@@ -9,6 +9,7 @@
  *   the start                 state's token   `continues`   what is stored in DIR
  *   of `cairn sbatch job.sh`  none or other   no            script, submission, a new state
  *   of `--resume`             other           yes           submission, the state with new counts
+ *   of a repeated line        other           yes           as for `--resume`
  *   after a requeue           the same        either        the state
  *   of a chain's successor    the same        yes           the state
  *
@@ -84,6 +85,23 @@ static void follow_rerun_status(job *j)
     }
 }
 
+/* The task of a repeated array continues if it has saved work, and otherwise begins anew. */
+static void follow_repeated_array(job *j)
+{
+    if (!j->submission.repeats || j->submission.continues || !j->is_first_start) {
+        return;
+    }
+    if (!contents_has_saved_work(j->dir)) {
+        cairn_strings_add(&j->submission.options, "start-over");
+        return;
+    }
+    j->submission.continues = true;
+    j->submission.dir = j->dir;
+    if (submitter()->find_log == NULL) {
+        job_log_continue(&j->submission, &j->state);
+    }
+}
+
 /* Nothing is written to a DIR that is refused. Why it is refused matters more to the user than why
  * its state cannot be read, so that error comes first. */
 cairn_status job_enter_dir(job *j, cairn_error *error)
@@ -105,6 +123,7 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
         return reading;
     }
     follow_rerun_status(j);
+    follow_repeated_array(j);
     const bool is_log_spooled = submitter()->find_log != NULL;
 
     if (!j->is_first_start && !is_log_spooled) {

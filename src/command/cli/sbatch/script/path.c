@@ -8,8 +8,10 @@
 #include "command/supervisor/companion.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "foundation/scheduler/submit.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define ARGUMENTS_MAX 65536 /* half of the kernel's limit for a variable */
@@ -31,7 +33,8 @@ void script_path_pass(const batch_submission *submission, cairn_strings *environ
     char library[CAIRN_PATH_BYTES];
     cairn_pack arguments = {0};
 
-    if (submission->command == NULL || cairn_companion_find(companion, NULL) != CAIRN_OK ||
+    if (submission->command == NULL || submission->system != NULL ||
+        cairn_companion_find(companion, NULL) != CAIRN_OK ||
         access(cairn_path_join(library, cairn_path_parent(tools, companion), CAIRN_SUBMIT_NAME), R_OK) != 0) {
         return;
     }
@@ -63,8 +66,9 @@ void script_path_check(const batch_submission *submission, const char *id)
                       (mentions(submission, "squeue") && mentions(submission, "%o"));
     char *job = NULL;
 
-    if (asks && submission->command != NULL && slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &job) &&
-        job != NULL && strstr(job, " Command=(null)") != NULL) {
+    if (asks && submission->command != NULL && submission->system == NULL &&
+        slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &job) && job != NULL &&
+        strstr(job, " Command=(null)") != NULL) {
         fprintf(stderr,
                 "cairn: sbatch: warning: the script asks Slurm for its Command, but this site's sbatch has "
                 "left job %s without one. Cancel the job, and use SLURM_SUBMIT_DIR in the script\n",
@@ -83,19 +87,43 @@ static bool has_text(const batch_submission *submission, const char *text)
     return *text == '\0';
 }
 
-bool script_path_is_own(const batch_submission *submission, const char *path, const char *text)
+static bool find_file(const batch_submission *submission, char real[CAIRN_PATH_BYTES])
 {
     const char *const command = submission->command;
     char given[CAIRN_PATH_BYTES];
+
+    return command != NULL &&
+           realpath(command[0] == '/' ? command : cairn_path_join(given, submission->cwd, command), real) != NULL;
+}
+
+bool script_path_is_own(const batch_submission *submission, const char *path, const char *text)
+{
     char own[CAIRN_PATH_BYTES];
     char other[CAIRN_PATH_BYTES];
 
-    if (has_text(submission, text)) {
-        return true;
+    return has_text(submission, text) ||
+           (find_file(submission, own) && realpath(path, other) != NULL && strcmp(own, other) == 0);
+}
+
+bool script_path_has_same_text(const batch_submission *one, const batch_submission *other)
+{
+    bool has = one->script.count == other->script.count;
+
+    for (size_t i = 0; has && i < one->script.count; i++) {
+        has = strcmp(one->script.items[i], other->script.items[i]) == 0;
     }
-    if (command == NULL || realpath(path, other) == NULL) {
-        return false;
-    }
-    return realpath(command[0] == '/' ? command : cairn_path_join(given, submission->cwd, command), own) != NULL &&
-           strcmp(own, other) == 0;
+    return has;
+}
+
+bool script_path_is_edited(const batch_submission *submission)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+    char *text = NULL;
+    const bool is = find_file(submission, path) && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
+                    cairn_file_read(path, (size_t)file.st_size + 1, &text, NULL, NULL) == CAIRN_OK &&
+                    !has_text(submission, text);
+
+    free(text);
+    return is;
 }

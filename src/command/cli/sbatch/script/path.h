@@ -13,5 +13,8 @@ void script_path_pass(const batch_submission *submission, cairn_strings *environ
 void script_path_check(const batch_submission *submission, const char *id);
 /* Whether a file is the submitted script: it has that path, or the same text. */
 bool script_path_is_own(const batch_submission *submission, const char *path, const char *text);
+bool script_path_has_same_text(const batch_submission *one, const batch_submission *other);
+/* Whether its file can be read, and has another text than the submitted one. */
+bool script_path_is_edited(const batch_submission *submission);
 
 #endif
