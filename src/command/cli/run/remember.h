@@ -18,11 +18,6 @@ bool run_is_search_path(const char *variable);
 /* Whether a line with the options `given` keeps a remembered one. It does unless it gives that or
  * its opposite, or the option says how ranks are launched, which the line itself does. */
 bool run_keeps_option(const cairn_strings *given, const char *option);
-/* If the line continues saved processes, adds the options that it keeps. These point into `stored`,
- * which the caller frees. Returns RUN_CONTINUE or an exit status. */
-int run_recall_options(run_settings *settings, cairn_invocation *stored);
-/* Replaces a hook inside the old working directory by the one in `workdir`, if that exists. */
-void run_move_hook(cairn_invocation *stored, const char *workdir);
 
 /* Describes this start, but for its standard input. Call it in the job's working directory. Returns
  * false with errno set. */

@@ -5,6 +5,7 @@
 #include "command/cli/run/carrier.h"
 #include "command/cli/run/context.h"
 #include "command/cli/run/line.h"
+#include "command/cli/run/recall.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/check/check.h"

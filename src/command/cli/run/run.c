@@ -4,6 +4,7 @@
 #include "command/cli/run/detect.h"
 #include "command/cli/run/limits.h"
 #include "command/cli/run/line.h"
+#include "command/cli/run/recall.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
 #include "command/cli/run/time_limit.h"
