@@ -102,16 +102,6 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
         break;
     case CONTROL_END:
         _exit((int)number);
-    case CONTROL_SPAWN:
-    case CONTROL_PORT:
-    case CONTROL_CONNECTED:
-    case CONTROL_BORN:
-    case CONTROL_UNBORN:
-        cairn_spawn_told(p, frame);
-        break;
-    case CONTROL_HERE:
-        cairn_detector_here(p, frame);
-        break;
     case CONTROL_STANDS_IN:
     case CONTROL_TAKEN:
         cairn_stand_in_told(p, frame);

@@ -37,7 +37,7 @@ static cairn_status check_clock(cairn_error *error)
 }
 
 /* The directory of a plain mpirun may yet be refused, so cairn_open_run precedes its log. */
-static cairn_status start_debug_log(cairn_process *p, bool is_spawned)
+static cairn_status start_debug_log(cairn_process *p)
 {
     char step[32] = "";
 
@@ -50,39 +50,10 @@ static cairn_status start_debug_log(cairn_process *p, bool is_spawned)
     cairn_debug_set_rank(p->self, p->self >= p->count);
     const cairn_status status = cairn_rundir_debug_start(step, &p->error);
 
-    if (is_spawned || cairn_config_is_set(CONFIG_RUN)) {
+    if (cairn_config_is_set(CONFIG_RUN)) {
         cairn_rundir_debug_open(p->dir, step[0] != '\0');
     }
     return status;
-}
-
-/* What each module has from the begin on. */
-static cairn_status open_modules(cairn_process *p, bool vectors, const int *argc, char ***argv)
-{
-    cairn_status status = cairn_process_open(p, vectors, argc, argv);
-
-    return status == CAIRN_OK ? cairn_checkpoint_new(p) : status;
-}
-
-/* The same for a rank that was started while the job ran: all is agreed on already. */
-static cairn_status join_later(cairn_process *p, bool vectors, const int *argc, char ***argv)
-{
-    cairn_status status = open_modules(p, vectors, argc, argv);
-
-    if (status == CAIRN_OK && !cairn_driver_start(p, &p->error)) {
-        status = p->error.status;
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_writer_start(p, &p->writer);
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_spawned_join(p);
-    }
-    if (status == CAIRN_OK) {
-        cairn_allowance_start(p);
-        status = cairn_standstill_open(p);
-    }
-    return status == CAIRN_OK ? cairn_tracing_start(p) : status;
 }
 
 /* Gives every rank the error of the rank `failed`, since only rank 0 prints one. */
@@ -123,10 +94,13 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
 {
     bool spare = p->self >= p->count;
     uint64_t latest = 0;
-    cairn_status status = open_modules(p, vectors, argc, argv);
+    cairn_status status = cairn_process_open(p, vectors, argc, argv);
 
     if (status == CAIRN_OK) {
-        status = cairn_detector_gather(p, p->peers - (p->recover ? cairn_spawn_places() : 0));
+        status = cairn_checkpoint_new(p);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_detector_gather(p);
     }
     if (status == CAIRN_OK) {
         cairn_births_watch(p);
@@ -183,13 +157,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     /* Invalid values are refused below, when there are ranks to agree with. */
     bool vectors = cairn_config_equals(CONFIG_CLOCK, "vector");
     double spares = cairn_config_number(CONFIG_SPARES, 0);
-    bool in_place = cairn_config_is_set(CONFIG_SPARES);
-    cairn_link_options options = {.vectors = vectors,
-                                  .in_place = in_place,
-                                  .spares = (uint32_t)spares,
-                                  .later = in_place ? cairn_spawn_places() : 0};
-    size_t facts;
-    bool spawned;
+    cairn_link_options options = {.vectors = vectors, .spares = (uint32_t)spares};
     uint64_t worst;
     cairn_status status;
 
@@ -208,26 +176,26 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         cairn_notify(CAIRN_ERROR, "%s", p->error.text);
         cairn_link_abort(NULL, cairn_exit_code(status));
     }
-    spawned = cairn_link_facts(p->link, &facts) != NULL;
     status = cairn_config_read(CONFIG_SPARES, &spares, &p->error);
     status = status == CAIRN_OK ? check_clock(&p->error) : status;
     status = status == CAIRN_OK ? cairn_process_read_environment(p) : status;
     if (status == CAIRN_OK) {
-        status = start_debug_log(p, spawned);
+        status = start_debug_log(p);
     }
-    if (!spawned) { /* also after a failure, or the ranks' agreements would not match */
-        const cairn_status gathered = cairn_hosts_gather(p, p->peers - options.later);
+    /* Also after a failure, or the ranks' agreements would not match. */
+    const cairn_status gathered = cairn_hosts_gather(p);
 
-        status = status == CAIRN_OK ? gathered : status;
+    if (status == CAIRN_OK) {
+        status = gathered;
     }
     if (status == CAIRN_OK) {
         status = cairn_membership_start(p);
     }
     if (status == CAIRN_OK) {
-        status = spawned ? join_later(p, vectors, argc, argv) : join(p, vectors, argc, argv);
+        status = join(p, vectors, argc, argv);
     }
     worst = (uint64_t)status;
-    if (!spawned && cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error) != CAIRN_OK) {
+    if (cairn_link_max(p->link, &worst, p->deadline, "cairn_init", &p->error) != CAIRN_OK) {
         cairn_notify(CAIRN_ERROR, "rank %u: %s", p->self, p->error.text);
         cairn_link_abort(p->link, CAIRN_EXIT_AGAIN);
     }

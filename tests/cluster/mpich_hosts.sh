@@ -31,7 +31,7 @@ mkdir "$room/remote" && give "$room/remote"
 remote_user=("${ordinary[@]}" env "HOME=$room/home" "TEST_OWNER=$room" "LD_PRELOAD=$room/preload_trip.so" "TRIP=$trip")
 hosts_with_ssh stone moss
 as_user=(nsenter --net --uts --mount --pid --target "${host_of[head]}" -- "${as_user[@]}")
-printf 'stone slots=2\nmoss slots=6\n' >"$room/hostfile" # three ranks, the spares and the anchor
+printf 'stone slots=2\nmoss slots=6\n' >"$room/hostfile" # three ranks and the spares
 run_options=(--hostfile "$room/hostfile")
 
 # ---------------------------------------------------------------- processes, by their ids outside

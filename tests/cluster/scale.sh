@@ -116,7 +116,7 @@ cp "$out" "$room/expected"
 unset CAIRN_CHECK
 export LD_PRELOAD=$tools/preload_linger.so LINGER=$work LINGER_TIMES=1000 LINGER_UNTIL=$room/let-go CAIRN_STATS=1
 hosts_with_ssh "${nodes[@]}" spare
-{ printf "%s slots=$slots\n" "${nodes[@]}" && echo "spare slots=$((slots + 1))"; } >"$room/hostfile"
+{ printf "%s slots=$slots\n" "${nodes[@]}" && echo "spare slots=$slots"; } >"$room/hostfile"
 echo "- $SECONDS s: the hosts are up"
 
 begin nsenter --net --uts --mount --pid --target "${host_of[head]}" --wd="$room" -- \

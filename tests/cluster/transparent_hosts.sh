@@ -75,7 +75,7 @@ moves() {
     finish_run
 }
 
-# The host's daemon lives on, since mpirun ends a job that loses one. The last slot is the anchor's.
+# The host's daemon lives on, since mpirun ends a job that loses one.
 ranks_are_lost() {
     local id
     new_run "the ranks of a host are replaced in place on another one" 'stone:1 moss:1 fern:1 reed:2' --spares 1

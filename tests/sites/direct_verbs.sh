@@ -24,7 +24,7 @@ launch() {
     echo "- $what"
     vm_root_all "rm -f $gate" a b
     vm_begin a "printf '%s slots=16\n' a b >/tmp/hosts
-        CAIRN_SPAWNS=0 CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
+        CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
         exec cairn run --transparent --dir $dir --hostfile /tmp/hosts --mpirun-args '--map-by node' \
         --interval off ${*:2}"
 }

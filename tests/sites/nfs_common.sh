@@ -129,7 +129,7 @@ prepare_churn() {
         plain=("$tools/site_races" "$steps" 1 "$workload")
     fi
     [ "$mode" != undo ] || options+=(--undo-files)
-    [ -z "$in_place" ] || spares=$((${#faults[@]} + 1)) options+=(--spares ${#faults[@]})
+    [ -z "$in_place" ] || spares=${#faults[@]} options+=(--spares ${#faults[@]})
     [ -n "$is_busy" ] || options+=(--interval off) # a later snapshot would leave nothing to undo
     rm -rf "$shared/plain" "$gates"
     install -d -m 755 "$shared/plain" "$gates"

@@ -48,7 +48,7 @@ launch() {
     what=$1 dir=/nfs/dir$((++launches))
     echo "- $what"
     vm_on a "rm -f $gate*"
-    vm_begin a "CAIRN_SPAWNS=0 CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
+    vm_begin a "CAIRN_LOST_AFTER=$patience OMPI_MCA_oob_tcp_keepalive_time=$patience \
         exec cairn run --dir $dir --hostfile /nfs/hosts --interval off ${*:2}"
 }
 

@@ -27,7 +27,7 @@ static void every_accepted_spelling_has_its_value(void)
         double value;
     } cases[] = {{CONFIG_IMAGE_AFTER, "1e9", 1e9}, {CONFIG_LOG_SEGMENT, "0x400000", 4194304.0},
                  {CONFIG_LEASES, "1.0", 1.0},      {CONFIG_ACCEPTORS, "0.3e1", 3.0},
-                 {CONFIG_SPAWNS, "1e2", 100.0},    {CONFIG_SPAWNS, "0", 0.0},
+                 {CONFIG_SPARES, "1e2", 100.0},    {CONFIG_SPARES, "0", 0.0},
                  {CONFIG_KEEP, " +3", 3.0},        {CONFIG_LAUNCH, "4294967295", 4294967295.0}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(cases); i++) {
@@ -45,7 +45,7 @@ static void invalid_numbers_are_refused(void)
         cairn_config variable;
         const char *text;
     } cases[] = {{CONFIG_IMAGE_AFTER, "64M"}, {CONFIG_LEASES, "0.5"},     {CONFIG_ACCEPTORS, "4"},
-                 {CONFIG_SPAWNS, "-1"},       {CONFIG_SPAWNS, "2.5"},     {CONFIG_ELECTION, "nan"},
+                 {CONFIG_SPARES, "-1"},       {CONFIG_SPARES, "2.5"},     {CONFIG_ELECTION, "nan"},
                  {CONFIG_KEEP, "0"},          {CONFIG_WAIT_TIMEOUT, "0"}, {CONFIG_MTBF, ""}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(cases); i++) {

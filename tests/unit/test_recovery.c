@@ -36,7 +36,7 @@ static void begin(uint32_t count, uint32_t ranks, uint32_t self)
 {
     rc_init(&core, count, ranks, self);
     known = (rc_view){.count = count, .ranks = ranks, .moves = known_moves};
-    settings = (rc_survey){.has_begun = true, .reserved = RC_NONE, .moves = proposed_moves, .capacity = MOVES_MAX};
+    settings = (rc_survey){.has_begun = true, .moves = proposed_moves, .capacity = MOVES_MAX};
 }
 
 static void leads(bool yes)
@@ -214,10 +214,8 @@ static void test_no_spare(void)
     SUSPECT(1, 3);
     CU_ASSERT(is_quiet());
     survey(NULL, 0);
-    settings.reserved = 3;
-    SUSPECT(2);
+    SUSPECT(2, 3);
     CU_ASSERT(got.obstacle == RC_NO_SPARE && rc_lost(&core) == 2);
-    settings.reserved = RC_NONE;
     settings.capacity = 0;
     SUSPECT(2);
     CU_ASSERT(is_quiet());

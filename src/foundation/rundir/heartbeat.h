@@ -65,7 +65,7 @@ typedef struct cairn_heartbeat {
     int result;               /* the exit status that the job passed to cairn_leave; -1: none */
     uint64_t messages, bytes; /* sent */
     uint64_t took;            /* microseconds from cairn_init to cairn_finalize; 0: unknown */
-    int32_t rank;             /* the launcher's rank; spawned ranks follow those; -1: unknown */
+    int32_t rank;             /* the launcher's rank; -1: unknown */
     int32_t wrapper;          /* pid of the script or tool that runs this process as its child; 0: none */
     cairn_early early;
     int exit; /* the exit status; -1: the process is running or was killed */

@@ -41,7 +41,7 @@ static bool is_available(const rc *core, const rc_survey *survey, uint32_t rank)
             return false;
         }
     }
-    return rank != survey->reserved && rc_is_spare(&core->current, rank);
+    return rc_is_spare(&core->current, rank);
 }
 
 /* Returns false if there are too few spares. */

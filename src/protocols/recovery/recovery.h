@@ -52,7 +52,6 @@ typedef struct rc_survey {
     bool has_begun;           /* every process of the launch has had its state */
     const uint32_t *suspects; /* ranks that are silent, dead or unreachable, in any order */
     uint32_t suspect_count;
-    uint32_t reserved; /* a spare that is to carry no process, or RC_NONE. It may be the leader */
     rc_move *moves;    /* memory for the proposal */
     uint32_t capacity; /* the most moves that a view may have */
 } rc_survey;

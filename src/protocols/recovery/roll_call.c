@@ -173,7 +173,7 @@ static void note_all_known(roll_call *call)
     }
 }
 
-void roll_repeat(roll_call *call)
+static void repeat(roll_call *call)
 {
     note_all_known(call);
     call->is_complete_due = call->phase == COMPLETE;
@@ -237,7 +237,7 @@ static void merge(roll_call *call, uint32_t word, uint64_t answered, uint64_t ab
         note_news(call, word / BLOCK_WORDS, UP);
     }
     if (add_absent(call, word, new_absent)) {
-        roll_repeat(call);
+        repeat(call);
     }
     if (call->missing == 0) {
         complete(call, ROLL_NONE);

@@ -63,7 +63,6 @@ void roll_answer(roll_call *call);
 /* This process is not waited for: all agree that it is lost, or it has answered and is suspected. */
 void roll_set_absent(roll_call *call, uint32_t process);
 void roll_receive(roll_call *call, const roll_message *message, size_t bytes);
-void roll_repeat(roll_call *call); /* a listener has just become reachable */
 
 void roll_send_due(roll_call *call, uint64_t now);
 bool roll_is_idle(const roll_call *call); /* roll_send_due has nothing to do before the next event */

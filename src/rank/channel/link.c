@@ -104,20 +104,19 @@ static cairn_status open_launch(cairn_link *link, const cairn_link_options *opti
     MPI_Comm_rank(link->comm, &rank);
     MPI_Comm_size(link->comm, &size);
     link->self = link->own_rank = (uint32_t)rank;
-    link->count = link->launched = (uint32_t)size;
+    link->count = (uint32_t)size;
     if (parent == MPI_COMM_NULL) { /* else the job has spawned a job, whose environment is its own */
         status = cairn_launched_check(launched, link->count, error);
     }
     if (status == CAIRN_OK) {
         status = part_spares(link, options->spares, error);
     }
-    link->count += status == CAIRN_OK ? options->later : 0;
     if (status == CAIRN_OK) {
         status = link_make_room(link, options->vectors, error);
     }
     if (status == CAIRN_OK) {
         link_open_near(link);
-        link->probes = link_lane_count(link) + 1 < link->launched;
+        link->probes = link_lane_count(link) + 1 < link->count;
         find_far_processes(link);
     }
     return status;
@@ -127,7 +126,6 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
                              cairn_error *error)
 {
     cairn_link *link = calloc(1, sizeof *link);
-    MPI_Comm parent = MPI_COMM_NULL;
     cairn_launched launched = cairn_launched_read();
     cairn_status status;
 
@@ -137,15 +135,10 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     link->bell = &link->private_bell;
     link->bell_fd = -1;
     status = begin_mpi(link, argc, argv, error);
-    if (status == CAIRN_OK && options->in_place) {
-        MPI_Comm_get_parent(&parent);
-        MPI_Comm_set_errhandler(MPI_COMM_SELF, MPI_ERRORS_RETURN);
-    }
     if (status == CAIRN_OK) {
-        status = parent == MPI_COMM_NULL ? open_launch(link, options, &launched, error)
-                                         : link_open_later(link, parent, error);
+        status = open_launch(link, options, &launched, error);
     }
-    if (status == CAIRN_OK && !link->owns_mpi && options->spares > 0 && link->self == 0 && parent == MPI_COMM_NULL) {
+    if (status == CAIRN_OK && !link->owns_mpi && options->spares > 0 && link->self == 0) {
         cairn_notify(CAIRN_WARNING,
                      "this job initialises MPI itself, and MPI_COMM_WORLD includes the spares (%u): a collective "
                      "call on it will hang",

@@ -37,9 +37,7 @@ typedef struct cairn_frame {
 
 typedef struct cairn_link_options {
     bool vectors;    /* envelopes carry vector clocks */
-    bool in_place;   /* this rank may be one that was spawned later */
     uint32_t spares; /* the last ranks of the launch that are no processes */
-    uint32_t later;  /* places for ranks that are spawned later */
 } cairn_link_options;
 
 /* What MPI is asked for if cairn_link_open begins it. MPI_THREAD_SERIALIZED, unless a program's threads
@@ -49,41 +47,12 @@ extern int cairn_link_threads;
  * may read it. It announces no data, so relaxed stores suffice. */
 extern atomic_bool cairn_link_blocks;
 
-/* Begin MPI if nobody has. Peers are numbered: processes, spares, those that come later. A rank that
- * was spawned finds out itself: cairn_link_facts then gives what its parent told, and all others have connected. */
+/* Begins MPI if nobody has. Peers are numbered: first the processes, then the spares. */
 cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const cairn_link_options *options,
                              cairn_error *error);
-const void *cairn_link_facts(const cairn_link *link, size_t *bytes); /* NULL: not spawned */
-/* All ranks of the launch run on one host, and so does this one if it was spawned. */
+/* All ranks run on one host. */
 bool cairn_link_is_one_host(const cairn_link *link);
-/* There is a rank behind this number, which is not lost. */
-bool cairn_link_reaches(const cairn_link *link, uint32_t peer);
-
-/* Spawning, on MPI_COMM_SELF: blocks for some tenths of a second. One rank calls cairn_link_spawn, and then for each of
- * `others` ranks, one after the other: cairn_link_invite, which makes the child wait for it, and gives it the port that
- * it is to connect to. When it has connected the next one's turn comes, and cairn_link_invite with CAIRN_LINK_NO_MORE in
- * the end. If one dies in its turn the child is to be given up: it ends itself. */
 bool cairn_link_outlives_peers(void); /* this MPI lets a rank continue after another has failed */
-bool cairn_link_spawns(void);         /* this MPI can: Open MPI 4, not 5 (its MPI_Comm_connect finds no server) */
-#define CAIRN_PORT_BYTES 256
-typedef struct cairn_link_birth {
-    uint32_t slot;   /* the child's number */
-    uint32_t parent; /* the launch's rank that this one is */
-    uint32_t others;
-    const uint32_t *peer_of; /* [peers] the number of each rank, as the child is to know it */
-    const char *program, *folder;
-    char **arguments; /* without the program; NULL ended */
-    const void *facts;
-    size_t facts_bytes;
-} cairn_link_birth;
-/* *host: the child's cairn_place_host. */
-cairn_status cairn_link_spawn(cairn_link *link, const cairn_link_birth *child, char (*ports)[CAIRN_PORT_BYTES],
-                              uint64_t *host, cairn_error *error);
-#define CAIRN_LINK_NO_MORE UINT32_MAX
-/* next: of `others`. */
-void cairn_link_invite(cairn_link *link, uint32_t slot, uint32_t next);
-/* slot: the child's number here; rank: that this one is. */
-cairn_status cairn_link_connect(cairn_link *link, uint32_t slot, uint32_t rank, const char *port, cairn_error *error);
 
 /* Ends MPI if cairn_link_open began it. Collective among those that are not lost, once all traffic has ended. */
 void cairn_link_close(cairn_link *link);
@@ -123,7 +92,7 @@ uint32_t cairn_link_processes(const cairn_link *link);
 #define CAIRN_LINK_RECEIVES_MAX 64
 typedef struct cairn_link_use {
     uint32_t links;
-    uint32_t receives; /* posted ahead, or ready to be: at most CAIRN_LINK_RECEIVES_MAX and one a spawned peer */
+    uint32_t receives; /* posted ahead, or ready to be: at most CAIRN_LINK_RECEIVES_MAX */
     uint32_t lanes;    /* that a poll for anybody looks at */
 } cairn_link_use;
 cairn_link_use cairn_link_usage(const cairn_link *link);

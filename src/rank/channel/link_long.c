@@ -112,7 +112,7 @@ static void begin(cairn_link *link, cairn_transfer *transfer, void *data, bool s
 
         is_possible =
             (sends ? link_start_send(link, peer, piece, bytes, transfer->tag, false, request)
-                   : MPI_Irecv(piece, bytes, MPI_BYTE, peer->rank, transfer->tag, peer->comm, request)) == MPI_SUCCESS;
+                   : MPI_Irecv(piece, bytes, MPI_BYTE, peer->rank, transfer->tag, link->comm, request)) == MPI_SUCCESS;
         if (sends) {
             peer->unmarked++;
         } else {

@@ -277,7 +277,7 @@ void link_open_near(cairn_link *link)
     }
     MPI_Comm_size(host, &count);
     MPI_Comm_rank(host, &self);
-    link->one_host = (uint32_t)count == link->launched;
+    link->one_host = (uint32_t)count == link->count;
     if (count > 1) {
         struct near *near = calloc(1, sizeof *near + ((size_t)count * sizeof(neighbour)));
         near_address *addresses = calloc((size_t)count, sizeof *addresses);

@@ -3,6 +3,7 @@
 #include "rank/channel/link_parts.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/relocations.h"
@@ -20,6 +21,15 @@
 int cairn_link_threads = MPI_THREAD_SERIALIZED;
 
 atomic_bool cairn_link_blocks;
+
+/* The library is asked, and not the header: a program may run with another one than it was built with. */
+bool cairn_link_outlives_peers(void)
+{
+    char version[MPI_MAX_LIBRARY_VERSION_STRING];
+    int length = 0;
+
+    return MPI_Get_library_version(version, &length) == MPI_SUCCESS && cairn_starts_with(version, "Open MPI v");
+}
 
 /* Waits inside MPI, while the job itself calls it. cairn_link_open has switched off that they give
  * the core away; with more processes than cores the job's would last for whole turns of the scheduler. */
@@ -100,7 +110,7 @@ void link_acknowledge_failures(const cairn_link *link)
 
     *(void **)&acknowledge = dlsym(RTLD_DEFAULT, "PMPIX_Comm_ack_failed");
     if (acknowledge != NULL) {
-        (void)acknowledge(link->comm, (int)link->launched, &acknowledged);
+        (void)acknowledge(link->comm, (int)link->count, &acknowledged);
     }
 }
 

@@ -10,7 +10,6 @@
  *   link_long.c      payloads that are too long for a frame
  *   link_receive.c   receiving frames through MPI
  *   link_poll.c      receiving frames from lanes, and from anybody; sleeping
- *   link_later.c     ranks that are spawned
  *   link.c           opening and closing; lost peers */
 #ifndef CAIRN_CHANNEL_LINK_PARTS_H
 #define CAIRN_CHANNEL_LINK_PARTS_H
@@ -26,12 +25,6 @@
 enum {
     TAG_FRAME = 1,
     TAG_PAYLOAD, /* of cairn_link_send_long */
-    TAG_BIRTH,
-    TAG_PEERS,
-    TAG_FACTS,
-    TAG_PORT,
-    TAG_WHO,
-    TAG_NEXT,
     TAG_NEVER,
     TAG_REFUSED,
     TAG_ANNOUNCED, /* a payload of cairn_link_send_announced */
@@ -77,12 +70,10 @@ typedef struct receipt {
 /* The link to one peer. */
 typedef struct link_peer {
     uint32_t number;
-    bool is_open; /* there is a peer, and it is not lost */
-    bool takes;   /* ... nor muted */
-    bool is_deaf; /* a frame from it is missing, so no later one counts */
-    bool is_spawned;
-    MPI_Comm comm;        /* the launch's, or one with a rank that was spawned */
-    int rank;             /* of the peer in it */
+    bool is_open;         /* there is a peer, and it is not lost */
+    bool takes;           /* ... nor muted */
+    bool is_deaf;         /* a frame from it is missing, so no later one counts */
+    int rank;             /* in cairn_link.comm */
     uint32_t eager;       /* the longest message that MPI sends it without a handshake; 0: unknown */
     uint32_t payload_max; /* of a frame to it */
 
@@ -131,16 +122,13 @@ typedef struct transport {
 struct cairn_link {
     MPI_Comm comm;
     MPI_Comm agreeing;    /* the processes without the spares; or comm */
-    uint32_t self, count; /* peers: processes, then spares, then places for those that come later */
+    uint32_t self, count; /* peers: processes, then spares */
     uint32_t processes;
-    uint32_t launched; /* ranks of comm, if this rank is one of the launch; else 0 */
     uint32_t own_rank;
     bool processes_only; /* agreements are among the processes from now on */
     bool owns_mpi;
     bool one_host;
     bool has_only_lanes; /* to the processes */
-    char *facts;         /* born later: what the parent told */
-    size_t facts_bytes;
     size_t vector_bytes; /* behind every envelope */
     size_t frame_bytes;  /* the longest frame that every link takes */
     transport transport;
@@ -173,7 +161,7 @@ struct cairn_link {
     link_peer *drained;   /* of the last frame through MPI: its slots may have to be posted again */
     uint32_t slots;       /* of all peers */
     uint64_t received;    /* frames through MPI */
-    bool probes;          /* some rank of the launch has no lane */
+    bool probes;          /* some rank has no lane */
     double probe_at;      /* the next probe for any source */
     uint32_t tests, turn; /* of heads */
     uint32_t polls, misses, lane_turn;
@@ -254,7 +242,7 @@ static inline link_peer *link_peer_of(cairn_link *link, uint32_t number)
     return __builtin_expect(peer != NULL, 1) ? peer : link_add_peer(link, number);
 }
 
-/* A rank of the launch has its own number until a recovery, which uses its link. */
+/* A rank has its own number until a recovery, which uses its link. */
 static inline link_peer *link_peer_of_rank(cairn_link *link, uint32_t rank)
 {
     return link->by_rank[rank] != NULL ? link->by_rank[rank] : link_add_peer(link, rank);
@@ -283,8 +271,8 @@ static inline __attribute__((always_inline)) int link_start_send(const cairn_lin
     if (sets_flag) {
         atomic_store_explicit(&cairn_link_blocks, true, memory_order_relaxed);
     }
-    const int code = is_synchronous ? MPI_Issend(data, bytes, MPI_BYTE, to->rank, tag, to->comm, request)
-                                    : MPI_Isend(data, bytes, MPI_BYTE, to->rank, tag, to->comm, request);
+    const int code = is_synchronous ? MPI_Issend(data, bytes, MPI_BYTE, to->rank, tag, link->comm, request)
+                                    : MPI_Isend(data, bytes, MPI_BYTE, to->rank, tag, link->comm, request);
 
     if (sets_flag) {
         atomic_store_explicit(&cairn_link_blocks, false, memory_order_relaxed);
@@ -321,8 +309,6 @@ static inline void link_heed_refusals(cairn_link *link)
 void link_forget_offers(cairn_link *link, const link_peer *to);
 
 /* --- link_receive.c --- */
-/* A peer that is the only one of its own MPI_COMM_WORLD. */
-cairn_status link_open_alone(cairn_link *link, uint32_t number, MPI_Comm comm, cairn_error *error);
 bool link_receive_from(cairn_link *link, link_peer *peer, cairn_frame *frame);
 bool link_receive_any(cairn_link *link, cairn_frame *frame);
 void link_release_receipt(cairn_link *link);
@@ -332,9 +318,5 @@ void link_close_receipts(cairn_link *link);
 
 /* --- link_poll.c --- */
 void link_stop_polling(cairn_link *link, link_peer *peer);
-
-/* --- link_later.c --- */
-/* In a rank that was spawned: links to the parent and to all who connect. */
-cairn_status link_open_later(cairn_link *link, MPI_Comm parent, cairn_error *error);
 
 #endif

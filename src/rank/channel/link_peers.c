@@ -37,27 +37,17 @@ void link_free_peers(cairn_link *link)
     free((void *)link->heads);
 }
 
-/* For a number whose link has never been used. */
-static bool is_launched_peer(const cairn_link *link, uint32_t number)
-{
-    return number < link->launched && number != link->own_rank;
-}
-
 link_peer *link_add_peer(cairn_link *link, uint32_t number)
 {
     link_peer *peer = &link->peers[link->peer_count++];
 
-    *peer = (link_peer){.number = number,
-                        .comm = MPI_COMM_NULL,
-                        .rank = MPI_PROC_NULL,
-                        .payload_max = (uint32_t)cairn_link_frame_max(link)};
+    *peer = (link_peer){.number = number, .rank = MPI_PROC_NULL, .payload_max = (uint32_t)cairn_link_frame_max(link)};
     link->by_number[number] = peer;
     link->by_rank[number] = peer;
-    if (!is_launched_peer(link, number)) {
+    if (number == link->own_rank) {
         return peer;
     }
     peer->is_open = peer->takes = true;
-    peer->comm = link->comm;
     peer->rank = (int)number;
     const bool is_here = link_attach_lanes(link, peer);
 
@@ -115,14 +105,9 @@ void cairn_link_suspect(cairn_link *link, uint32_t number)
     }
 }
 
-bool cairn_link_reaches(const cairn_link *link, uint32_t number)
-{
-    return link->by_number[number] != NULL ? link->by_number[number]->is_open : is_launched_peer(link, number);
-}
-
 bool cairn_link_takes(const cairn_link *link, uint32_t number)
 {
-    return link->by_number[number] != NULL ? link->by_number[number]->takes : is_launched_peer(link, number);
+    return link->by_number[number] != NULL ? link->by_number[number]->takes : number != link->own_rank;
 }
 
 uint32_t cairn_link_backlog(const cairn_link *link, uint32_t to)

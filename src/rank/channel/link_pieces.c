@@ -64,7 +64,7 @@ static int post(const cairn_link *link, train *t)
 
     t->peer->trains_posted[t->sends] += ++t->posted == t->count;
     if (!t->sends) {
-        return MPI_Irecv(place, (int)bytes, MPI_BYTE, t->peer->rank, TAG_PIECE, t->peer->comm, request);
+        return MPI_Irecv(place, (int)bytes, MPI_BYTE, t->peer->rank, TAG_PIECE, link->comm, request);
     }
     if (t->copier != NULL) {
         t->copier->copy(t->copier, place, bytes);

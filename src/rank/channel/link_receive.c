@@ -135,7 +135,7 @@ static void evict_quietest(cairn_link *link)
     for (uint32_t i = 0; i < link->head_count; i++) {
         link_peer *peer = link->heard[i];
 
-        if (peer->slots > 0 && !peer->is_spawned && (quietest == NULL || peer->used_at < quietest->used_at)) {
+        if (peer->slots > 0 && (quietest == NULL || peer->used_at < quietest->used_at)) {
             quietest = peer;
         }
     }
@@ -150,7 +150,7 @@ static bool add_slot(cairn_link *link, link_peer *peer)
     const size_t bytes = link->frame_bytes + FRAME_BYTES_MAX;
     receipt *r = new_receipt(bytes);
 
-    if (r == NULL || MPI_Recv_init(wire_of(r), (int)bytes, MPI_BYTE, peer->rank, TAG_FRAME, peer->comm, &r->request) !=
+    if (r == NULL || MPI_Recv_init(wire_of(r), (int)bytes, MPI_BYTE, peer->rank, TAG_FRAME, link->comm, &r->request) !=
                          MPI_SUCCESS) {
         free(r);
         return false;
@@ -196,25 +196,6 @@ static inline void post_slots(cairn_link *link, link_peer *peer)
     }
 }
 
-/* No probe looks at its communicator, so it keeps a slot for good. */
-cairn_status link_open_alone(cairn_link *link, uint32_t number, MPI_Comm comm, cairn_error *error)
-{
-    link_peer *peer = link_peer_of(link, number);
-
-    MPI_Comm_set_errhandler(comm, MPI_ERRORS_RETURN);
-    *peer = (link_peer){.number = number,
-                        .is_open = true,
-                        .takes = true,
-                        .is_spawned = true,
-                        .comm = comm,
-                        .payload_max = (uint32_t)cairn_link_frame_max(link)};
-    if (!add_slot(link, peer)) {
-        return cairn_fail(error, CAIRN_E_MPI, "link to rank %u", number);
-    }
-    post_slots(link, peer);
-    return CAIRN_OK;
-}
-
 /* ---------------------------------------------------------------- probes */
 
 /* A frame of a peer that is lost stays with MPI. */
@@ -222,7 +203,7 @@ static void receive_probed(cairn_link *link, MPI_Message *message, const MPI_Sta
 {
     link_peer *peer = link_peer_of_rank(link, (uint32_t)status->MPI_SOURCE);
 
-    if (peer->is_deaf || peer->is_spawned) {
+    if (peer->is_deaf) {
         return;
     }
     const size_t bytes = link_received_bytes(status);
@@ -272,8 +253,7 @@ static bool probe_any_if_due(cairn_link *link)
         return false;
     }
     if (!probe(link, NULL)) {
-        link->probe_at =
-            now + PROBE_SECONDS + (link->transport.scans_ranks ? link->launched * PROBE_SECONDS_A_RANK : 0);
+        link->probe_at = now + PROBE_SECONDS + (link->transport.scans_ranks ? link->count * PROBE_SECONDS_A_RANK : 0);
     }
     return true;
 }

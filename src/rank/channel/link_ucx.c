@@ -71,7 +71,7 @@ bool cairn_link_is_broken(const cairn_link *link, double seconds)
     }
     explained = 0;
     for (const link_peer *peer = link->peers; peer < link->peers + link->peer_count; peer++) {
-        explained += !peer->takes && peer->failed_at <= 0.0 && peer->comm != MPI_COMM_NULL;
+        explained += !peer->takes && peer->failed_at <= 0.0 && peer->rank != MPI_PROC_NULL;
     }
     return count > explained;
 }

@@ -19,9 +19,6 @@ cairn_status cairn_consensus_start(cairn_process *p, cairn_error *error);
 void cairn_consensus_serve(cairn_process *p);
 uint64_t cairn_consensus_begun(const cairn_process *p);
 void cairn_consensus_end(cairn_process *p);
-/* For a spawned rank, which joins the working group as a learner with what its parent has packed. */
-void cairn_consensus_pack(const cairn_process *p, cairn_pack *pack);
-cairn_status cairn_consensus_join(cairn_process *p, cairn_unpack *from, cairn_error *error);
 /* A spare that takes a process's place takes its place in the group too: suspend as soon as it
  * knows (nothing is said in either name any more), resume as that member. An acceptor's log is
  * locked while who wrote it lives: CAIRN_E_BUSY after `seconds`. */

@@ -181,38 +181,6 @@ void cairn_consensus_serve(cairn_process *p)
     }
 }
 
-/* The spawned rank runs the same program on the same kind of machine. */
-void cairn_consensus_pack(const cairn_process *p, cairn_pack *pack)
-{
-    const consensus *c = p->consensus;
-
-    cairn_pack_bytes(pack, &c->group, sizeof c->group);
-    cairn_pack_u64(pack, c->begun);
-    for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
-        cairn_pack_u32(pack, cairn_consensus_speaker(p, c->group.acceptors[i]));
-    }
-}
-
-cairn_status cairn_consensus_join(cairn_process *p, cairn_unpack *from, cairn_error *error)
-{
-    const uint8_t *group = cairn_unpack_bytes(from, sizeof(cairn_group));
-    const cairn_status status = make_room(p, error);
-    consensus *c = p->consensus;
-
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    if (group != NULL) {
-        memcpy(&c->group, group, sizeof c->group);
-    }
-    c->begun = cairn_unpack_u64(from);
-    for (uint32_t i = 0; i < c->group.acceptor_count; i++) {
-        consensus_set_speaker(c, c->group.acceptors[i], cairn_unpack_u32(from));
-    }
-    return from->bad ? cairn_fail(error, CAIRN_E_BUG, "the parent rank's message is truncated")
-                     : consensus_open_replica(p, error);
-}
-
 void cairn_consensus_end(cairn_process *p)
 {
     consensus *c = p->consensus;

@@ -129,11 +129,6 @@ void cairn_attendance_viewed(cairn_process *p)
     cairn_set_parting(p, false);
 }
 
-void cairn_attendance_repeat(cairn_process *p)
-{
-    roll_repeat(p->membership->left.core);
-}
-
 void cairn_attendance_lost(cairn_process *p, uint32_t process)
 {
     roll_set_absent(p->membership->ready.core, process);

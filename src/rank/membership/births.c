@@ -28,9 +28,9 @@ static uint32_t find_ended(void *context)
 }
 
 /* Without memory, fewer are watched. */
-static void list_neighbours(const cairn_process *p, cairn_births *b, uint32_t launched)
+static void list_neighbours(const cairn_process *p, cairn_births *b)
 {
-    for (uint32_t rank = 0; rank < launched; rank++) {
+    for (uint32_t rank = 0; rank < p->peers; rank++) {
         if (rank != p->self && p->hosts[rank] == p->hosts[p->self] &&
             CAIRN_RESERVE(b->ranks, b->capacity, b->count + 1)) {
             b->ranks[b->count++] = rank;
@@ -40,13 +40,12 @@ static void list_neighbours(const cairn_process *p, cairn_births *b, uint32_t la
 
 static void watch_neighbours(const cairn_process *p, cairn_births *b, const process_directory *directory)
 {
-    rank_location own;
-    rank_location other;
+    const rank_location own = directory_find(directory, p->self);
 
-    (void)directory_find(directory, p->self, &own);
     for (uint32_t i = 0; i < b->count; i++) {
-        if (directory_find(directory, b->ranks[i], &other) && other.place == own.place &&
-            cairn_pidwatch_add(b->watch, i, other.pid, other.begun) == CAIRN_E_NOT_FOUND) {
+        const rank_location other = directory_find(directory, b->ranks[i]);
+
+        if (other.place == own.place && cairn_pidwatch_add(b->watch, i, other.pid, other.begun) == CAIRN_E_NOT_FOUND) {
             b->ended = b->ranks[i];
         }
     }
@@ -63,7 +62,7 @@ void cairn_births_watch(cairn_process *p)
     }
     b->ended = CAIRN_PIDWATCH_NONE;
     p->membership->births = b;
-    list_neighbours(p, b, directory->launched);
+    list_neighbours(p, b);
     if (b->count > 0 && cairn_pidwatch_open(&b->watch, b->count) == CAIRN_OK) {
         watch_neighbours(p, b, directory);
         cairn_link_set_ended(p->link, find_ended, b);

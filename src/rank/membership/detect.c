@@ -21,7 +21,6 @@ typedef struct cairn_detector {
     process_directory directory;
     evidence evidence;
     bool has_started;
-    uint32_t greeted; /* of a spawned rank: the last leader that it has sent its location to */
 } cairn_detector;
 
 /* Runs in the thread that answers probes. A process that has failed drives no more, and has no
@@ -39,22 +38,12 @@ static uint8_t own_liveness(void *context)
 
 /* ---------------------------------------------------------------- what the core asks for */
 
-/* A place for a spawned spare in which no rank has announced itself, or which was given up. */
-static bool is_empty_place(const cairn_detector *d, uint32_t peer)
-{
-    const cairn_process *p = d->process;
-    rank_location location;
-
-    return peer >= d->directory.launched && peer != p->self &&
-           !(cairn_link_reaches(p->link, peer) && directory_find(&d->directory, p->ranks[peer], &location));
-}
-
 static bool is_absent(void *context, uint32_t peer)
 {
     const cairn_detector *d = context;
     const cairn_process *p = d->process;
 
-    return peer < p->count ? !cairn_alive(p, peer) : p->ranks[peer] == CAIRN_NO_RANK || is_empty_place(d, peer);
+    return peer < p->count ? !cairn_alive(p, peer) : p->ranks[peer] == CAIRN_NO_RANK;
 }
 
 static const char *role_of(const cairn_process *p, uint32_t peer)
@@ -94,10 +83,9 @@ static void send_message(void *context, uint32_t to, const cairn_suspicion_messa
 static bool watch(void *context, uint32_t slot, uint32_t peer, bool holds)
 {
     cairn_detector *d = context;
-    rank_location location;
+    const rank_location location = directory_find(&d->directory, d->process->ranks[peer]);
 
-    return !directory_find(&d->directory, d->process->ranks[peer], &location) ||
-           evidence_watch(&d->evidence, slot, &location, holds);
+    return evidence_watch(&d->evidence, slot, &location, holds);
 }
 
 static void unwatch(void *context, uint32_t slot)
@@ -137,24 +125,10 @@ static void ended(void *context, uint32_t peer)
 
 /* ---------------------------------------------------------------- begin */
 
-/* The detector lives as long as the process, since its sockets must. */
-static cairn_detector *new_detector(cairn_process *p)
-{
-    cairn_detector *d = calloc(1, sizeof *d);
-
-    if (d != NULL) {
-        d->process = p;
-        d->greeted = SUSPICION_NONE;
-    }
-    p->membership->detector = d;
-    return d;
-}
-
 static cairn_status open_detector(cairn_process *p, cairn_detector *d, uint64_t token)
 {
     const cairn_suspicion_options options = {.self = p->self,
                                              .processes = p->count,
-                                             .launched = d->directory.launched,
                                              .count = p->peers,
                                              .fanout = SPANNING_FANOUT,
                                              .lost_after_us = (uint64_t)(p->membership->lost_after * 1e6),
@@ -180,19 +154,22 @@ static cairn_status open_detector(cairn_process *p, cairn_detector *d, uint64_t 
     return d->core != NULL ? CAIRN_OK : cairn_fail(&p->error, CAIRN_E_NOMEM, "the failure detector");
 }
 
-cairn_status cairn_detector_gather(cairn_process *p, uint32_t launched)
+cairn_status cairn_detector_gather(cairn_process *p)
 {
     uint64_t token = 0;
 
     if (!p->survive || p->dir[0] == '\0') {
         return CAIRN_OK;
     }
-    cairn_detector *d = new_detector(p);
+    /* The detector lives as long as the process, since its sockets must. */
+    cairn_detector *d = calloc(1, sizeof *d);
 
     if (d == NULL) {
         return cairn_fail(&p->error, CAIRN_E_NOMEM, "the failure detector");
     }
-    cairn_status status = directory_share_secret(p, &d->directory, launched, &token);
+    d->process = p;
+    p->membership->detector = d;
+    cairn_status status = directory_share_secret(p, &d->directory, &token);
 
     status = status == CAIRN_OK ? open_detector(p, d, token) : status;
     return status == CAIRN_OK ? directory_gather(p, &d->directory, &d->evidence.own) : status;
@@ -203,31 +180,6 @@ const process_directory *cairn_detector_directory(const cairn_process *p)
     return p->membership->detector != NULL ? &p->membership->detector->directory : NULL;
 }
 
-void cairn_detector_pack(const cairn_process *p, cairn_pack *pack)
-{
-    directory_pack(&p->membership->detector->directory, pack);
-}
-
-cairn_status cairn_detector_unpack(cairn_process *p, cairn_unpack *from)
-{
-    cairn_detector *d = new_detector(p);
-
-    if (d == NULL || !directory_unpack(&d->directory, from)) {
-        return cairn_fail(&p->error, from->bad ? CAIRN_E_BUG : CAIRN_E_NOMEM, "the addresses of the other ranks");
-    }
-    const cairn_status status = open_detector(p, d, 0);
-
-    (void)directory_add(&d->directory, &d->evidence.own); /* for the ranks that this one spawns */
-    return status;
-}
-
-static void announce(cairn_process *p, const cairn_detector *d, uint32_t to)
-{
-    if (d->evidence.own.rank >= d->directory.launched) {
-        cairn_send_control_bytes(p, to, CONTROL_HERE, 0, &d->evidence.own, sizeof d->evidence.own);
-    }
-}
-
 void cairn_detector_start(cairn_process *p)
 {
     cairn_detector *d = p->membership->detector;
@@ -235,7 +187,6 @@ void cairn_detector_start(cairn_process *p)
     if (d != NULL) {
         d->has_started = true;
         cairn_link_tolerate_breaks();
-        announce(p, d, CAIRN_SPREAD_ALL);
     }
 }
 
@@ -290,10 +241,6 @@ bool cairn_detector_look(cairn_process *p, double now, double more)
     }
     const cairn_suspicion_group group = group_of(p);
 
-    if (group.leader != d->greeted && group.leader != SUSPICION_NONE) {
-        d->greeted = group.leader;
-        announce(p, d, group.leader); /* a failure may have cut off the first announcement */
-    }
     cairn_suspicion_look(d->core, &group, now_us, (uint64_t)(more * 1e6));
     CAIRN_CHECK_CORE(cairn_suspicion_check, d->core);
     return true;
@@ -302,12 +249,6 @@ bool cairn_detector_look(cairn_process *p, double now, double more)
 uint32_t cairn_detector_next_suspect(const cairn_process *p, uint32_t first)
 {
     return core_of(p) != NULL ? cairn_suspicion_next_suspect(core_of(p), first) : CAIRN_NO_RANK;
-}
-
-bool cairn_detector_suspects(const cairn_process *p, uint32_t peer)
-{
-    return core_of(p) != NULL &&
-           (cairn_detector_next_suspect(p, peer) == peer || is_empty_place(p->membership->detector, peer));
 }
 
 uint32_t cairn_detector_next_ended(const cairn_process *p, uint32_t first)
@@ -359,21 +300,6 @@ void cairn_detector_told(cairn_process *p, const cairn_frame *frame)
     cairn_suspicion_receive(core_of(p), frame->from, &message, cairn_now_us());
     p->membership->look_at = message.count > 0 ? 0.0 : p->membership->look_at;
     free(suspects);
-}
-
-void cairn_detector_here(cairn_process *p, const cairn_frame *frame)
-{
-    rank_location location;
-
-    if (core_of(p) == NULL || frame->envelope->bytes != sizeof location) {
-        return;
-    }
-    memcpy(&location, frame->payload, sizeof location);
-    const uint32_t peer = cairn_consensus_peer_of(p, frame->from, location.rank);
-
-    if (directory_add(&p->membership->detector->directory, &location) && peer != CAIRN_NO_RANK) {
-        cairn_suspicion_located(core_of(p), peer);
-    }
 }
 
 void cairn_detector_moved(cairn_process *p, uint32_t peer, uint32_t from)

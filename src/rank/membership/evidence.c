@@ -42,7 +42,7 @@ void evidence_open(cairn_process *p, evidence *e, const cairn_tether_options *so
         warn_no_sockets(p, errno);
     }
     cairn_watch_ends(p, epoll);
-    e->own = directory_own_location(p, e->tether);
+    e->own = directory_own_location(e->tether);
 }
 
 static bool has_pid(const evidence *e, uint32_t slot)

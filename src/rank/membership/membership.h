@@ -31,7 +31,6 @@ bool cairn_all_left(const cairn_process *p);
 void cairn_attendance_drive(cairn_process *p);                          /* every few milliseconds */
 void cairn_attendance_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_JOINING or _LEAVING came */
 void cairn_attendance_viewed(cairn_process *p); /* a view is installed: all are ready, and none has left */
-void cairn_attendance_repeat(cairn_process *p); /* for a spawned rank that has just connected */
 
 /* --- births.c --- */
 /* From here until cairn_births_done every agreement ends with CAIRN_E_PEER when a rank of this host
@@ -67,20 +66,15 @@ void cairn_agree_on_lost(cairn_process *p);
 void cairn_bypass_suspects(cairn_process *p);
 
 /* --- detect.c --- */
-/* Opens the liveness sockets and exchanges their addresses. Collective among the `launched` ranks. A
- * spawned rank gets the addresses from its parent instead, once it knows its rank. These set p->error. */
-cairn_status cairn_detector_gather(cairn_process *p, uint32_t launched);
-void cairn_detector_pack(const cairn_process *p, cairn_pack *pack);
-cairn_status cairn_detector_unpack(cairn_process *p, cairn_unpack *from);
+/* Opens the liveness sockets and exchanges their addresses. It is collective, and sets p->error. */
+cairn_status cairn_detector_gather(cairn_process *p);
 /* In every rank, when it is due: look, use the results, then rest. `more`: seconds that every peer
  * may be silent for beyond the usual timeout. cairn_detector_look returns false if it cannot look now. */
 bool cairn_detector_is_due(cairn_process *p, double now);
 bool cairn_detector_look(cairn_process *p, double now, double more);
 void cairn_detector_rest(cairn_process *p, double now);
-/* The result of the last look. Only the leader has suspects: silent and ended peers. A place
- * in which no spawned rank has announced itself counts as suspected, but is not listed. */
-bool cairn_detector_suspects(const cairn_process *p, uint32_t peer);
-/* The lowest peer from `first` on that is suspected, or has ended; CAIRN_NO_RANK: there is none. */
+/* The lowest peer from `first` on that was suspected at the last look, or has ended; CAIRN_NO_RANK:
+ * there is none. Only the leader has suspects: silent and ended peers. */
 uint32_t cairn_detector_next_suspect(const cairn_process *p, uint32_t first);
 uint32_t cairn_detector_next_ended(const cairn_process *p, uint32_t first);
 double cairn_detector_silence(const cairn_process *p, uint32_t peer); /* seconds */
@@ -88,7 +82,6 @@ double cairn_detector_silence(const cairn_process *p, uint32_t peer); /* seconds
 void cairn_detector_log_suspect(const cairn_process *p, uint32_t peer, const char *decision);
 bool cairn_detector_ended(const cairn_process *p, uint32_t peer);     /* the kernel has said so */
 void cairn_detector_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_SUSPICION came */
-void cairn_detector_here(cairn_process *p, const cairn_frame *frame); /* CONTROL_HERE came */
 /* The rank that was `from` is this peer now. */
 void cairn_detector_moved(cairn_process *p, uint32_t peer, uint32_t from);
 

@@ -33,14 +33,10 @@ static uint64_t token_of(const process_directory *d, uint32_t rank)
     return d->secret + (rank * UINT64_C(0x9e3779b97f4a7c15));
 }
 
-rank_location directory_own_location(const cairn_process *p, const cairn_tether *tether)
+rank_location directory_own_location(const cairn_tether *tether)
 {
-    rank_location own;
+    rank_location own = {.place = cairn_place() >> PLACE_SHIFT, .pid = (uint32_t)getpid()};
 
-    memset(&own, 0, sizeof own); /* it is sent with its padding */
-    own.place = cairn_place() >> PLACE_SHIFT;
-    own.pid = (uint32_t)getpid();
-    own.rank = p->ranks[p->self];
     (void)cairn_pidwatch_begun(getpid(), &own.begun);
     if (tether != NULL) {
         own.address = *cairn_tether_own_address(tether);
@@ -48,15 +44,12 @@ rank_location directory_own_location(const cairn_process *p, const cairn_tether 
     return own;
 }
 
-/* ---------------------------------------------------------------- the launch */
-
-cairn_status directory_share_secret(cairn_process *p, process_directory *d, uint32_t launched, uint64_t *token)
+cairn_status directory_share_secret(cairn_process *p, process_directory *d, uint64_t *token)
 {
     const cairn_status drawn = cairn_random(&d->secret, sizeof d->secret, &p->error);
     const cairn_status status =
         cairn_link_broadcast(p->link, &d->secret, sizeof d->secret, p->deadline, WHAT, &p->error);
 
-    d->launched = launched;
     *token = token_of(d, p->self);
     return status != CAIRN_OK ? status : drawn;
 }
@@ -88,7 +81,7 @@ static cairn_status gather_sites(cairn_process *p, process_directory *d, const r
     const uint64_t value = own->place << PLACE_SHIFT | (uint64_t)own->address.count << PORT_BITS | own->address.port;
     const cairn_status status = cairn_link_gather(p->link, value, values, p->deadline, WHAT, &p->error);
 
-    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < p->peers; rank++) {
         const uint32_t count = (uint32_t)low_bits(values[rank] >> PORT_BITS, COUNT_BITS);
         directory_entry *entry = &d->entries[rank];
 
@@ -113,7 +106,7 @@ static cairn_status gather_addresses(cairn_process *p, process_directory *d, con
     memcpy(&pair, &own->address.hosts[first], sizeof pair);
     const cairn_status status = cairn_link_gather(p->link, pair, values, p->deadline, WHAT, &p->error);
 
-    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < p->peers; rank++) {
         if (d->entries[rank].port != 0) {
             memcpy(&d->sites[d->entries[rank].site].addresses[first], &values[rank], sizeof pair);
         }
@@ -123,10 +116,10 @@ static cairn_status gather_addresses(cairn_process *p, process_directory *d, con
 
 cairn_status directory_gather(cairn_process *p, process_directory *d, const rank_location *own)
 {
-    uint64_t *values = calloc(d->launched, sizeof *values);
+    uint64_t *values = calloc(p->peers, sizeof *values);
     uint32_t most = 0;
 
-    d->entries = calloc(d->launched, sizeof *d->entries);
+    d->entries = calloc(p->peers, sizeof *d->entries);
     if (values == NULL || d->entries == NULL) {
         free(values);
         return cairn_fail(&p->error, CAIRN_E_NOMEM, WHAT);
@@ -136,7 +129,7 @@ cairn_status directory_gather(cairn_process *p, process_directory *d, const rank
     if (status == CAIRN_OK) {
         status = cairn_link_gather(p->link, own->begun << PID_BITS | own->pid, values, p->deadline, WHAT, &p->error);
     }
-    for (uint32_t rank = 0; status == CAIRN_OK && rank < d->launched; rank++) {
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < p->peers; rank++) {
         d->entries[rank].process = values[rank];
     }
     for (uint32_t first = 0; status == CAIRN_OK && first < most; first += 2) {
@@ -146,72 +139,16 @@ cairn_status directory_gather(cairn_process *p, process_directory *d, const rank
     return status;
 }
 
-/* ---------------------------------------------------------------- look-up, and spawned ranks */
-
-bool directory_find(const process_directory *d, uint32_t rank, rank_location *location)
+rank_location directory_find(const process_directory *d, uint32_t rank)
 {
-    if (rank < d->launched) {
-        const directory_entry *entry = &d->entries[rank];
-        const directory_site *site = &d->sites[entry->site];
+    const directory_entry *entry = &d->entries[rank];
+    const directory_site *site = &d->sites[entry->site];
+    rank_location location = {
+        .place = site->place,
+        .begun = entry->process >> PID_BITS,
+        .pid = (uint32_t)low_bits(entry->process, PID_BITS),
+        .address = {.token = token_of(d, rank), .port = entry->port, .count = site->address_count}};
 
-        *location =
-            (rank_location){.place = site->place,
-                            .begun = entry->process >> PID_BITS,
-                            .pid = (uint32_t)low_bits(entry->process, PID_BITS),
-                            .rank = rank,
-                            .address = {.token = token_of(d, rank), .port = entry->port, .count = site->address_count}};
-        memcpy(location->address.hosts, site->addresses, sizeof site->addresses);
-        return true;
-    }
-    for (uint32_t i = 0; i < d->spawned_count; i++) {
-        if (d->spawned[i].rank == rank) {
-            *location = d->spawned[i];
-            return true;
-        }
-    }
-    return false;
-}
-
-bool directory_add(process_directory *d, const rank_location *location)
-{
-    rank_location known;
-
-    if (directory_find(d, location->rank, &known) ||
-        !CAIRN_RESERVE(d->spawned, d->spawned_capacity, (size_t)d->spawned_count + 1)) {
-        return false;
-    }
-    d->spawned[d->spawned_count++] = *location;
-    return true;
-}
-
-/* The spawned rank runs the same program on the same kind of machine. */
-void directory_pack(const process_directory *d, cairn_pack *pack)
-{
-    cairn_pack_u64(pack, d->secret);
-    cairn_pack_text(pack, d->entries, d->launched * sizeof *d->entries);
-    cairn_pack_text(pack, d->sites, d->site_count * sizeof *d->sites);
-    cairn_pack_text(pack, d->spawned, d->spawned_count * sizeof *d->spawned);
-}
-
-static void *unpack_array(cairn_unpack *from, size_t element_bytes, uint32_t *count)
-{
-    size_t bytes = 0;
-    const uint8_t *data = cairn_unpack_text(from, &bytes);
-    void *copy = malloc(bytes + 1);
-
-    *count = (uint32_t)(bytes / element_bytes);
-    if (copy != NULL && bytes > 0) {
-        memcpy(copy, data, bytes);
-    }
-    return copy;
-}
-
-bool directory_unpack(process_directory *d, cairn_unpack *from)
-{
-    d->secret = cairn_unpack_u64(from);
-    d->entries = unpack_array(from, sizeof *d->entries, &d->launched);
-    d->sites = unpack_array(from, sizeof *d->sites, &d->site_count);
-    d->spawned = unpack_array(from, sizeof *d->spawned, &d->spawned_count);
-    d->spawned_capacity = d->spawned_count;
-    return !from->bad && d->entries != NULL && d->sites != NULL && d->spawned != NULL;
+    memcpy(location.address.hosts, site->addresses, sizeof site->addresses);
+    return location;
 }

@@ -103,9 +103,9 @@ static uint32_t list_suspects(cairn_process *p, double now)
     uint32_t lost = 0;
 
     r->suspects.count = 0;
-    for (uint32_t peer = cairn_detector_next_suspect(p, 0); peer < r->spawn.first;
+    for (uint32_t peer = cairn_detector_next_suspect(p, 0); peer != CAIRN_NO_RANK;
          peer = cairn_detector_next_suspect(p, peer + 1)) {
-        if (p->ranks[peer] == CAIRN_NO_RANK || !spawn_is_silent(p, peer, now)) {
+        if (p->ranks[peer] == CAIRN_NO_RANK || peer == p->self || cairn_has_left(p, peer)) {
             continue;
         }
         rank_list_add(p, &r->suspects, p->ranks[peer]);
@@ -117,9 +117,6 @@ static uint32_t list_suspects(cairn_process *p, double now)
             r->noticed = now;
         }
     }
-    if (lost > 0) {
-        spawn_list_unusable(p, &r->suspects, now);
-    }
     return lost;
 }
 
@@ -130,11 +127,7 @@ static void consider_ending(cairn_process *p, double now)
     if (rc_lost(&r->core) == RC_NONE) {
         r->end_at = 0.0;
     } else if (r->end_at > 0.0 && now > r->end_at && !r->asking) {
-        if (spawn_frees_anchor(p) || spawn_is_under_way(p, now)) {
-            r->end_at = now + DOUBT_SECONDS;
-        } else {
-            end_if_heard(p);
-        }
+        end_if_heard(p);
     }
 }
 
@@ -153,7 +146,6 @@ static void survey(cairn_process *p, double now)
     const rc_survey found = {.has_begun = cairn_all_ready(p),
                              .suspects = r->suspects.ranks,
                              .suspect_count = r->suspects.count,
-                             .reserved = spawn_needs_anchor(p) ? r->spawn.anchor : RC_NONE,
                              .moves = r->proposed_moves,
                              .capacity = r->capacity};
 
@@ -171,7 +163,6 @@ static void survey(cairn_process *p, double now)
         r->heard = 0.0; /* it spoke again in time */
     }
     consider_ending(p, now);
-    spawn_consider(p, found.has_begun ? lost : 0, now);
 }
 
 /* The view that replaces it waits for the disk, as all that is agreed on does. A snapshot that is
@@ -224,5 +215,4 @@ void cairn_recovery_drive(cairn_process *p, double now)
         cairn_detector_rest(p, now);
         stand_in_drive(p, now);
     }
-    spawn_drive(p);
 }

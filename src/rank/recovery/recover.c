@@ -38,7 +38,7 @@ cairn_status cairn_recovery_start(cairn_process *p, uint64_t before)
     r->before = before;
     r->latest = before;
     r->substitute = RC_NONE;
-    if (r->moves == NULL || r->proposed_moves == NULL || spawn_start(p) != CAIRN_OK) {
+    if (r->moves == NULL || r->proposed_moves == NULL) {
         return cairn_fail(&p->error, CAIRN_E_NOMEM, "recovery in place");
     }
     if (p->self >= p->count && cairn_levels_start(p, &p->error) != CAIRN_OK) {
@@ -61,7 +61,6 @@ void cairn_recovery_free(cairn_process *p)
     free(r->moves);
     free(r->proposed_moves);
     free(r->suspects.ranks);
-    spawn_free(p);
     free(r);
     p->recovery = NULL;
 }

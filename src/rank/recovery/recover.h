@@ -33,16 +33,4 @@ void cairn_stand_in_told(cairn_process *p, const cairn_frame *frame);
  * when the job ends without it. */
 cairn_status cairn_spare_wait(cairn_process *p);
 
-/* --- spawn.c --- */
-uint32_t cairn_spawn_places(void); /* how many ranks may be spawned in one launch */
-
-/* --- spawn_connect.c --- */
-/* CONTROL_SPAWN, _PORT, _CONNECTED, _BORN or _UNBORN came. */
-void cairn_spawn_told(cairn_process *p, const cairn_frame *frame);
-
-/* --- spawned.c --- */
-/* In a rank that was spawned: what the parent told, in place of what a launch agrees on in
- * cairn_init. */
-cairn_status cairn_spawned_join(cairn_process *p);
-
 #endif

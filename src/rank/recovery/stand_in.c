@@ -57,25 +57,15 @@ static bool votes(const cairn_process *p, uint32_t process)
     return false;
 }
 
-/* The higher the sooner: spares from the last rank of the launch down, spares that came later,
- * processes. */
+/* The higher the sooner: spares go before processes, and each from the last rank down. */
 static uint64_t order_of(const cairn_process *p, uint32_t peer)
 {
-    const recovery *r = p->recovery;
-    uint32_t rank = p->ranks[peer];
-    bool is_launched = rank < r->spawn.first;
-
-    return ((uint64_t)(peer >= p->count) << 33) + ((uint64_t)is_launched << 32) +
-           (is_launched ? rank : p->peers - rank);
+    return ((uint64_t)(peer >= p->count) << 32) + p->ranks[peer];
 }
 
 static bool is_candidate(const cairn_process *p, uint32_t peer)
 {
-    const spawning *s = &p->recovery->spawn;
-    const uint32_t rank = p->ranks[peer];
-
-    return rank < s->next && (rank < s->first || !spawn_place_of(p, rank)->is_abandoned) &&
-           !cairn_detector_ended(p, peer) && (peer >= p->count || !votes(p, peer));
+    return p->ranks[peer] != CAIRN_NO_RANK && !cairn_detector_ended(p, peer) && (peer >= p->count || !votes(p, peer));
 }
 
 /* Every candidate that goes before this rank has had its time. */

@@ -19,27 +19,20 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* For a rank to be spawned; then the anchor takes the place. `cairn run` waits 20 s for all that. */
-#define SPARE_SECONDS 7.0
-
-/* The core has borrowed recovery.moves, but a newer view only appends to them. */
-bool recovery_decode_view(cairn_process *p, const void *data, size_t bytes, rc_view *view)
-{
-    *view = (rc_view){.count = p->count, .ranks = p->peers, .moves = p->recovery->moves};
-    return rc_view_get(data, bytes, p->recovery->capacity, view);
-}
+#define DOUBT_SECONDS 1.0 /* for a rank that seems lost to speak again */
 
 void recovery_read_view(cairn_process *p)
 {
     char key[CAIRN_LOST_KEY_BYTES];
     const uint64_t revision = cairn_view_key(p, key);
     const cairn_kv *kv = cairn_peek_key(p, key);
-    rc_view view;
+    /* The core has borrowed these moves, but a newer view only appends to them. */
+    rc_view view = {.count = p->count, .ranks = p->peers, .moves = p->recovery->moves};
 
     if (kv == NULL || kv->modified <= revision) {
         return;
     }
-    if (!recovery_decode_view(p, kv->value, kv->bytes, &view)) {
+    if (!rc_view_get(kv->value, kv->bytes, p->recovery->capacity, &view)) {
         cairn_set_fatal(p, CAIRN_E_BUG, "the key %s holds no view of %u ranks", key, p->count);
         return;
     }
@@ -133,17 +126,15 @@ static void propose(cairn_process *p, const rc_view *proposal)
     free(value);
 }
 
-/* leader.c ends the launch, but not at once: the leader may be wrong, or a spare is being spawned. */
+/* leader.c ends the launch, but not at once: the leader may be wrong. */
 static void end_later(cairn_process *p, rc_obstacle obstacle)
 {
     recovery *r = p->recovery;
-    const bool spawns = obstacle == RC_NO_SPARE && spawn_is_possible(p);
 
     CAIRN_DEBUG(DEBUG_FAILURE, "no recovery in place is possible yet: %s; the launch ends unless that changes in %g s",
-                obstacle == RC_NO_SPARE ? "no spare is left" : "no snapshot is committed",
-                spawns ? SPARE_SECONDS : DOUBT_SECONDS);
+                obstacle == RC_NO_SPARE ? "no spare is left" : "no snapshot is committed", DOUBT_SECONDS);
     r->obstacle = obstacle;
-    r->end_at = cairn_monotonic() + (spawns ? SPARE_SECONDS : DOUBT_SECONDS);
+    r->end_at = cairn_monotonic() + DOUBT_SECONDS;
 }
 
 /* ---------------------------------------------------------------- a new view */

@@ -47,7 +47,7 @@ cairn_status cairn_process_read_environment(cairn_process *p)
         return CAIRN_E_INVALID;
     }
     p->incarnation = (uint32_t)cairn_config_number(CONFIG_LAUNCH, p->incarnation);
-    p->recover = cairn_config_is_set(CONFIG_SPARES);
+    p->recover = p->peers > p->count;
     if (p->recover && (dir == NULL || dir[0] == '\0')) {
         return cairn_fail(&p->error, CAIRN_E_INVALID, "%s needs %s, for the snapshots to roll back to",
                           cairn_config_name(CONFIG_SPARES), cairn_config_name(CONFIG_DIR));
@@ -105,7 +105,6 @@ void cairn_process_free(cairn_process *p)
     free(p->arguments);
     free(p->ranks);
     free(p->hosts);
-    free(runtime_of(p)->known_hosts);
     free(p->vector);
     free(runtime_of(p)->watched.fds);
 }

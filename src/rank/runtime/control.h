@@ -22,13 +22,6 @@ enum control {
     CONTROL_RECOVERED, /* to a view's proposer. sequence: the view; payload: text for the user */
     CONTROL_RESUMED,   /* from the coordinator, for the spares. payload: resumption (go_back.c) */
     CONTROL_END,       /* sequence: exit status. Somebody ends the whole job           */
-    /* From the leader. sequence: place << 32 | rank that is to spawn it; payload: silent ranks. */
-    CONTROL_SPAWN,
-    CONTROL_PORT,      /* from who has spawned: a port_offer to connect to                        */
-    CONTROL_CONNECTED, /* to the parent. sequence: the place that the sender has connected to */
-    CONTROL_BORN,      /* from the parent. sequence: place; payload: ranks without a connection to it */
-    CONTROL_HERE,      /* from a spawned rank; payload: its rank_location                         */
-    CONTROL_UNBORN,    /* sequence: a place in which nobody will be                               */
     CONTROL_LOST,      /* the last word to a process that was declared lost              */
     /* Between failure detectors (detect.c). sequence: cairn_suspicion_kind; payload: suspects. */
     CONTROL_SUSPICION,

@@ -243,9 +243,7 @@ static bool is_timeless(const cairn_envelope *e)
            (e->kind == CAIRN_KIND_COPY && e->tag == PC_ASK) ||
            (e->kind == CAIRN_KIND_CONTROL &&
             (e->tag == CONTROL_RECOVERY || e->tag == CONTROL_RECOVERED || e->tag == CONTROL_END ||
-             e->tag == CONTROL_LOST || e->tag == CONTROL_UNSERVED || e->tag == CONTROL_SPAWN ||
-             e->tag == CONTROL_PORT || e->tag == CONTROL_CONNECTED || e->tag == CONTROL_SUSPICION ||
-             e->tag == CONTROL_UNBORN || e->tag == CONTROL_HERE || e->tag == CONTROL_BORN ||
+             e->tag == CONTROL_LOST || e->tag == CONTROL_UNSERVED || e->tag == CONTROL_SUSPICION ||
              e->tag == CONTROL_LEAVING || e->tag == CONTROL_STANDS_IN || e->tag == CONTROL_VOID ||
              e->tag == CONTROL_TAKEN));
 }

@@ -245,10 +245,3 @@ bool cairn_shares_cores(const cairn_process *p)
 {
     return runtime_of(p)->shares_cores;
 }
-
-void cairn_spin_less(cairn_process *p, uint32_t rounds)
-{
-    runtime *own = runtime_of(p);
-
-    own->spin_rounds = own->spin_rounds < rounds ? own->spin_rounds : rounds;
-}

@@ -1,110 +1,54 @@
 /* The host of each rank. A host is named by the lowest rank that the launch put on it. */
 #include "rank/runtime/runtime_parts.h"
 
-#include "foundation/base/array.h"
 #include "foundation/os/host.h"
 
-#include <string.h>
+#include <stdlib.h>
 
-/* The index in known_hosts at which this id is or belongs. */
-static size_t position_of(const runtime *own, uint64_t id)
+/* Orders ranks by the ids of their hosts, and those of one host by their numbers. */
+static int by_host(const void *left, const void *right, void *context)
 {
-    size_t low = 0;
+    const uint64_t *ids = context;
+    const uint32_t a = *(const uint32_t *)left;
+    const uint32_t b = *(const uint32_t *)right;
 
-    for (size_t high = own->known_host_count; low < high;) {
-        const size_t middle = low + ((high - low) / 2);
+    if (ids[a] != ids[b]) {
+        return ids[a] < ids[b] ? -1 : 1;
+    }
+    return (a > b) - (a < b);
+}
 
-        if (own->known_hosts[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
+/* `order` is memory for p->peers ranks. */
+static void name_hosts(cairn_process *p, uint64_t *ids, uint32_t *order)
+{
+    for (uint32_t rank = 0; rank < p->peers; rank++) {
+        order[rank] = rank;
+    }
+    qsort_r(order, p->peers, sizeof *order, by_host, ids);
+    uint32_t lowest = order[0];
+
+    for (uint32_t i = 0; i < p->peers; i++) {
+        if (ids[order[i]] != ids[lowest]) {
+            lowest = order[i];
         }
+        p->hosts[order[i]] = lowest;
     }
-    return low;
 }
 
-uint32_t cairn_host_with_id(const cairn_process *p, uint64_t id)
+cairn_status cairn_hosts_gather(cairn_process *p)
 {
-    const runtime *own = runtime_of(p);
-    const size_t at = position_of(own, id);
+    uint64_t *ids = calloc(p->peers, sizeof *ids);
+    uint32_t *order = calloc(p->peers, sizeof *order);
+    cairn_status status;
 
-    return at < own->known_host_count && own->known_hosts[at].id == id ? own->known_hosts[at].host : CAIRN_NO_RANK;
-}
-
-/* false: no memory. */
-static bool add_host(runtime *own, uint64_t id, uint32_t host)
-{
-    const size_t at = position_of(own, id);
-
-    if (!CAIRN_RESERVE(own->known_hosts, own->known_host_capacity, own->known_host_count + 1)) {
-        return false;
-    }
-    memmove(&own->known_hosts[at + 1], &own->known_hosts[at], (own->known_host_count - at) * sizeof(known_host));
-    own->known_hosts[at] = (known_host){.id = id, .host = host};
-    own->known_host_count++;
-    return true;
-}
-
-/* Each rank is on a host of its own until more is known. */
-static bool make_map(cairn_process *p)
-{
     p->hosts = calloc(p->peers, sizeof *p->hosts);
-    for (uint32_t rank = 0; p->hosts != NULL && rank < p->peers; rank++) {
-        p->hosts[rank] = rank;
-    }
-    return p->hosts != NULL;
-}
-
-cairn_status cairn_hosts_gather(cairn_process *p, uint32_t launched)
-{
-    uint64_t *ids = calloc(launched, sizeof *ids);
-    cairn_status status = CAIRN_E_NOMEM;
-
-    if (ids != NULL && make_map(p)) {
+    if (ids == NULL || order == NULL || p->hosts == NULL) {
+        status = cairn_fail(&p->error, CAIRN_E_NOMEM, "the hosts of %u ranks", p->peers);
+    } else {
         status = cairn_link_gather(p->link, cairn_place_host(), ids, p->deadline, "finding the hosts", &p->error);
+        name_hosts(p, ids, order);
     }
-    for (uint32_t rank = 0; status == CAIRN_OK && rank < launched; rank++) {
-        const uint32_t host = cairn_host_with_id(p, ids[rank]);
-
-        if (host != CAIRN_NO_RANK) {
-            p->hosts[rank] = host;
-        } else if (!add_host(runtime_of(p), ids[rank], rank)) {
-            status = CAIRN_E_NOMEM;
-        }
-    }
+    free(order);
     free(ids);
-    return status == CAIRN_E_NOMEM ? cairn_fail(&p->error, status, "the hosts of %u ranks", launched) : status;
-}
-
-void cairn_set_host(cairn_process *p, uint32_t rank, uint32_t host)
-{
-    p->hosts[rank] = host;
-}
-
-void cairn_hosts_pack(const cairn_process *p, cairn_pack *pack)
-{
-    const runtime *own = runtime_of(p);
-
-    cairn_pack_bytes(pack, p->hosts, p->peers * sizeof *p->hosts);
-    cairn_pack_u32(pack, (uint32_t)own->known_host_count);
-    for (size_t i = 0; i < own->known_host_count; i++) {
-        cairn_pack_u64(pack, own->known_hosts[i].id);
-        cairn_pack_u32(pack, own->known_hosts[i].host);
-    }
-}
-
-cairn_status cairn_hosts_unpack(cairn_process *p, cairn_unpack *from)
-{
-    const uint8_t *hosts = cairn_unpack_bytes(from, p->peers * sizeof *p->hosts);
-    bool has_memory = make_map(p);
-
-    if (has_memory && hosts != NULL) {
-        memcpy(p->hosts, hosts, p->peers * sizeof *p->hosts);
-    }
-    for (uint32_t left = cairn_unpack_u32(from); has_memory && left > 0 && !from->bad; left--) {
-        const uint64_t id = cairn_unpack_u64(from);
-
-        has_memory = add_host(runtime_of(p), id, cairn_unpack_u32(from));
-    }
-    return has_memory ? CAIRN_OK : cairn_fail(&p->error, CAIRN_E_NOMEM, "the hosts of %u ranks", p->peers);
+    return status;
 }

@@ -210,12 +210,6 @@ cairn_status cairn_open_run(cairn_process *p, uint64_t *latest)
     return CAIRN_OK;
 }
 
-void cairn_join_run(cairn_process *p, uint32_t launch, const char *run, size_t length)
-{
-    p->launch = launch;
-    (void)snprintf(p->run, sizeof p->run, "%.*s", (int)length, run);
-}
-
 void cairn_close_run(cairn_process *p)
 {
     runtime *own = runtime_of(p);

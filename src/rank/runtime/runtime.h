@@ -65,10 +65,9 @@ struct cairn_process {
 
     CAIRN_OWNED struct {
         /* Who this is. A recovery in place changes self, incarnation and ranks. */
-        uint32_t self;  /* a process below `count`, a spare from there on */
-        uint32_t count; /* of processes                          */
-        /* Processes, spares, places for ranks that are spawned later. */
-        uint32_t peers;
+        uint32_t self;        /* a process below `count`, a spare from there on */
+        uint32_t count;       /* of processes                          */
+        uint32_t peers;       /* the processes and the spares */
         uint32_t launch;      /* the incarnation that this launch began with */
         uint32_t incarnation; /* messages of an older one are dropped  */
         /* [peers] the rank of the launch that is this peer, or CAIRN_NO_RANK. */
@@ -165,7 +164,6 @@ void cairn_forget_step(cairn_process *p);
 
 /* A recovery in place. The rank behind peer `from` is process k from now on, perhaps this one. */
 void cairn_move_peer(cairn_process *p, uint32_t k, uint32_t from);
-void cairn_set_rank(cairn_process *p, uint32_t peer, uint32_t rank);
 void cairn_set_incarnation(cairn_process *p, uint32_t incarnation);
 /* This rank carries a process from now on. */
 void cairn_set_started(cairn_process *p);
@@ -174,26 +172,19 @@ void cairn_set_started(cairn_process *p);
 
 /* The host of a peer, as a number below p->peers: the lowest rank that the launch put there. All
  * ranks have the same answer for a process in the same incarnation. CAIRN_NO_RANK: no such peer.
- * Ranks of one host fail together. They need not share memory: containers and spawned ranks do not. */
+ * Ranks of one host fail together. They need not share memory: containers do not. */
 static inline uint32_t cairn_host_of(const cairn_process *p, uint32_t peer)
 {
     return p->ranks[peer] == CAIRN_NO_RANK ? CAIRN_NO_RANK : p->hosts[p->ranks[peer]];
 }
-/* Collective among the `launched` ranks, in cairn_init. */
-cairn_status cairn_hosts_gather(cairn_process *p, uint32_t launched);
-/* For spawned ranks. The host of the launch with this cairn_place_host, or CAIRN_NO_RANK. */
-uint32_t cairn_host_with_id(const cairn_process *p, uint64_t id);
-void cairn_set_host(cairn_process *p, uint32_t rank, uint32_t host);
-void cairn_hosts_pack(const cairn_process *p, cairn_pack *pack);
-cairn_status cairn_hosts_unpack(cairn_process *p, cairn_unpack *from);
+/* Collective, in cairn_init. */
+cairn_status cairn_hosts_gather(cairn_process *p);
 
 /* ---------------------------------------------------------------- the run */
 
 /* DIR, the run's id, the numbers used so far: process 0 finds out and tells all. Collective, in
  * cairn_init. */
 cairn_status cairn_open_run(cairn_process *p, uint64_t *latest);
-/* The same for a rank that was spawned later: it is told. */
-void cairn_join_run(cairn_process *p, uint32_t launch, const char *run, size_t length);
 /* Plain mpirun: note in DIR/run.json that the job is done. */
 void cairn_close_run(cairn_process *p);
 void cairn_unlock_run(cairn_process *p); /* at exit */
@@ -305,8 +296,6 @@ bool cairn_is_waiting(const cairn_process *p);
 uint32_t cairn_spins(const cairn_process *p);
 /* Whether this host has more ranks than cores. */
 bool cairn_shares_cores(const cairn_process *p);
-/* Each look at the links costs more from now on: waits spin for so many rounds at most. */
-void cairn_spin_less(cairn_process *p, uint32_t rounds);
 
 /* The pause of a wait that has looked in vain `rounds` times, at least cairn_spins. It yields the core
  * at first, and then sleeps in longer and longer steps. The caller holds the gate. */

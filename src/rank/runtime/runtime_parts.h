@@ -80,11 +80,6 @@ typedef struct watched_set {
     atomic_bool has_event;
 } watched_set;
 
-typedef struct known_host {
-    uint64_t id; /* cairn_place_host */
-    uint32_t host;
-} known_host;
-
 typedef struct runtime {
     cairn_process process; /* first: what the modules above know of this */
 
@@ -108,9 +103,6 @@ typedef struct runtime {
 
     struct partial_frame *partials; /* frames.c */
     uint32_t partial_count, partial_capacity;
-
-    known_host *known_hosts; /* of the launch, sorted by id */
-    size_t known_host_count, known_host_capacity;
 
     bool own_record;              /* plain mpirun: this process 0 keeps DIR/run.json */
     struct cairn_lock *dir_lock;  /* and DIR/lock, until it ends; NULL: `cairn run` does */

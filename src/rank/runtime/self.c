@@ -138,11 +138,6 @@ void cairn_move_peer(cairn_process *p, uint32_t k, uint32_t from)
     flow_of(p)->self = p->self;
 }
 
-void cairn_set_rank(cairn_process *p, uint32_t peer, uint32_t rank)
-{
-    p->ranks[peer] = rank;
-}
-
 void cairn_set_incarnation(cairn_process *p, uint32_t incarnation)
 {
     if (incarnation != p->incarnation) { /* the frames of an open census will be dropped */

@@ -57,7 +57,6 @@ recover_round() {
     case $1 in
     relaunch) recovery_time 4 64 bench_first ;;
     spare) recovery_time 4 64 bench_first --spares 1 ;;
-    spawn) recovery_time 4 64 bench_first --spares 0 ;;
     partner | xor) recovery_time 4 64 bench_first --spares 1 --copies "$1" ;;
     mpi-relaunch) recovery_time 4 64 bench_mpi ;;
     mpi-spare) recovery_time 4 64 bench_mpi --spares 1 ;;
@@ -82,11 +81,9 @@ bench_recover() {
     section 'In-place recovery' 'Time from killing one of 4 ranks, with 64 MiB each, until all compute again. The
         baseline is a relaunch by cairn run. In the last two rows nothing fails, and the baseline is the same run
         without spares.'
-    measure recover_round spare relaunch spawn partner xor mpi-spare mpi-relaunch
+    measure recover_round spare relaunch partner xor mpi-spare mpi-relaunch
     row 'replaced by a spare' s '<=0.2' spare:time relaunch:time
     row 'replaced by a spare, absolute' s '<=0.5' spare:time
-    row 'replaced by a spawned process' s none spawn:time relaunch:time
-    row 'replaced by a spawned process, absolute' s '<=1' spawn:time
     row "spare, state from a partner's memory" s none partner:time relaunch:time
     row 'spare, state from XOR parity' s none xor:time relaunch:time
     row 'spare, MPI program with libcairnmpi' s none mpi-spare:time mpi-relaunch:time

@@ -10,7 +10,7 @@
 serve 127.0.0.1:0
 
 ranks() {
-    begin_case "a spare after a request" --spares 1 -n 2 -- "$peers" caller "$server"
+    begin_case "a spare after a request" --spares 2 -n 2 -- "$peers" caller "$server"
     await_gate 1 && await_text "$work/log1" 'gate 1' && take_snapshot
     kill_program 1 && await_recoveries 1
     open_gates 1 && await_gate 2

@@ -1,9 +1,8 @@
 /* Process 0 reads a number and a word from standard input in its start. `layer_input ROOM` kills it
  * once in the loop, when a snapshot is committed; the answer has both.
  *
- * It works in the folder ROOM. With BARE in the environment it overwrites its argument, and gives
- * MPI_Init no command line. With REMOVE it removes that file just before it is killed. With EARLY
- * it begins to read before MPI_Init. */
+ * It works in the folder ROOM. With REMOVE in the environment it removes that file just before it
+ * is killed. With EARLY it begins to read before MPI_Init. */
 #include <cairn/mpi.h>
 #include <fcntl.h>
 #include <glob.h>
@@ -62,12 +61,7 @@ int main(int argc, char **argv)
     if (getenv("EARLY") != NULL) {
         (void)ungetc(getchar(), stdin);
     }
-    if (getenv("BARE") != NULL) {
-        argv[1][0] = '\0';
-        MPI_Init(NULL, NULL);
-    } else {
-        MPI_Init(&argc, &argv);
-    }
+    MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     if (rank == 0 && scanf("%d %99s", &number, word) != 2) {
         fprintf(stderr, "there is no input\n");

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 200
 # MPI programs in C, C++ and Fortran over libcairnmpi are killed at random moments: in compute, in each
-# kind of collective call, in MPI_Waitall, and during the start; with 0, 1 and 2 spares, and
-# with ranks that are spawned. The answer is always the same.
+# kind of collective call, in MPI_Waitall, and during the start; with 0, 1 and 2 spares.
+# The answer is always the same.
 #
 #   COUNT=200 SEED=7 tests/mpi/libcairnmpi/layer_kills.sh
 #
@@ -54,13 +54,12 @@ for ((trial = first; trial < first + count; trial++)); do
     processes=$((2 + (trial / 9 + 1) % 3))
     draw_deaths
     undisturbed $processes
-    spawns=$((trial % 2 ? 0 : 4)) # ranks that may be started when no spare is left
-    what="trial $trial: $language, $processes processes, $spares spares, $spawns spawns, deaths $deaths"
+    what="trial $trial: $language, $processes processes, $spares spares, deaths $deaths"
     echo "- $what"
     mkdir "$room/kills"
     spare=()
     [ $spares -eq 0 ] || spare=(--spares "$spares")
-    run env CAIRN_SPAWNS=$spawns KILLS="$deaths" KILLS_ROOM="$room/kills" "$cairn" run --quiet --interval 0.02 \
+    run env KILLS="$deaths" KILLS_ROOM="$room/kills" "$cairn" run --quiet --interval 0.02 \
         --dir "$room/dir" -n $processes "${spare[@]}" -- "$room/$language" $steps
     expect_code 0 "$what"
     cmp -s "$out" "$room/answer-$processes" || show=$out fail "$what: another answer"
@@ -68,16 +67,4 @@ for ((trial = first; trial < first + count; trial++)); do
     [ "$(got_over)" -gt 0 ] || fail "$what: nobody noticed"
     rm -rf "$room/kills" "$room/dir"
 done
-
-# Fortran gives MPI_Init no command line, and the number of steps is an argument.
-what="a spawned rank takes a place in Fortran"
-echo "- $what"
-undisturbed 3
-mkdir "$room/kills"
-run env KILLS="0:$((moments / 2)):0" KILLS_ROOM="$room/kills" KILLS_AFTER="$room/dir/snapshots/*/snapshot.h5" \
-    "$cairn" run --quiet --interval 0 --dir "$room/dir" -n 3 --spares 0 -- "$room/fortran" $steps
-expect_code 0 "$what"
-cmp -s "$out" "$room/answer-3" || show=$out fail "$what: another answer"
-# Open MPI 5 cannot spawn.
-[ ${#raw[@]} -gt 0 ] || expect_text "$err" '^cairn: rank 0 recovered in place' "$what"
 report

@@ -5,7 +5,6 @@
 # not the same again, is launched anew.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
-export CAIRN_SPAWNS=0                     # but where it is what is looked at
 seed=${SEED:-$RANDOM}
 RANDOM=$seed
 echo "seed $seed (SEED=$seed repeats it)"
@@ -48,7 +47,6 @@ killed 3 4 4 0 "${deaths[@]}"
 killed 2 1 0 1 1:0:start:0
 EARLY=1 killed 2 1 0 1
 expect_text "$err" 'rank 1 ended before it had joined; restart ' "a death in MPI_Init"
-CAIRN_SPAWNS=4 killed 2 0 1 0 1:0:reduce:20
 CHANGED=1 killed 2 1 0 1 1:0:safe:20
 expect_text "$err" 'before cairn_restore this program sends other messages to rank 0 than the first time' "another start"
 

@@ -12,7 +12,7 @@
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
 use_named_hosts
-export CAIRN_SPAWNS=0 CALLS_ROOM=$work CALLS_ON_HOSTS=1 OMPI_MCA_mpi_yield_when_idle=1
+export CALLS_ROOM=$work CALLS_ON_HOSTS=1 OMPI_MCA_mpi_yield_when_idle=1
 printf '%s\n' 'one slots=4' 'two slots=2' 'three slots=5' >"$room/hosts"
 hosts=(mpirun --hostfile "$room/hosts" --bind-to none "${raw[@]}" --wdir "$room" -x CALLS_ROOM -x CALLS_ON_HOSTS)
 job=("$tools/layer_placement" 2)

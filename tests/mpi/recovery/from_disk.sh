@@ -8,7 +8,6 @@ in_memory=yes
 . "$(dirname "$0")/../common.sh"
 
 dir=$room/dir
-export CAIRN_SPAWNS=0
 heat=("$jobs/heat" --size 2048 --steps 60 --work 1000) # 11 MiB of state on each of 3 ranks
 
 run "$cairn" run --quiet -n 3 --dir "$dir" --interval off -- "${heat[@]}"

@@ -5,7 +5,7 @@
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
-export CAIRN_SPAWNS=0 CAIRN_ACCEPTORS=1
+export CAIRN_ACCEPTORS=1
 dir=$room/dir
 heat=("$jobs/heat" --size 48 --steps 400 --work 1000)
 

@@ -14,7 +14,7 @@ echo "- $what"
 run "$cairn" run --quiet -n 1 --spares 1 --dir "$room/dir" -- sh -c \
     '[ "$CAIRN_LAUNCH $OMPI_COMM_WORLD_RANK" != "0 $((CAIRN_RANKS - 1))" ] || kill -KILL $$; exec "$@"' sh "${job[@]}"
 expect_code 0 "$what"
-expect_text "$err" 'rank [12] ended before it had joined; restart 1 ' "$what"
+expect_text "$err" 'rank 1 ended before it had joined; restart 1 ' "$what"
 
 # Seven pages are written before the launch, and the ranks need four more to join.
 for pages in 7 10; do

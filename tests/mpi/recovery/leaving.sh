@@ -28,7 +28,7 @@ for leaf in 2 3 5 6 8 9; do
 done
 
 what="with a spare, an inner node is killed in cairn_finalize"
-CAIRN_SPAWNS=0 leave --spares 1 -- "$tools/program_leaving" killed 1
+leave --spares 1 -- "$tools/program_leaving" killed 1
 expect_left 9
 
 what="an inner node dies while the others are in cairn_finalize"

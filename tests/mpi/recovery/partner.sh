@@ -13,7 +13,6 @@ seed=${CAIRN_SEED:-$RANDOM}
 RANDOM=$seed
 echo "seed $seed (CAIRN_SEED=$seed repeats it)"
 dir=$room/dir
-export CAIRN_SPAWNS=0
 heat=("$jobs/heat" --size 300 --steps 400 --work 1000)
 bank=("$jobs/bank" --transfers 800 --work 1000)
 
@@ -99,23 +98,6 @@ await_held_again 4 || fail "$what: not copied again"
 must_kill "$(pid_of 1)"
 answered 2
 [ "$(grep -c 'rank 1 .* (from the memory of rank 2)' "$err")" -eq 2 ] || fail "$what: not from memory both times"
-
-case $(mpirun --version 2>/dev/null) in
-*'(Open MPI) 5.'*) ;; # spawns nothing
-*)
-    echo "- no spare: a rank that is spawned gets the part, and its own is copied to its partner"
-    export CAIRN_SPAWNS=64
-    place heat 3 0
-    snapshot 3
-    lose_parts
-    must_kill "$(pid_of 1)"
-    until_true 30 grep -q 'rank 1 recovered' "$err" || fail "$what: no recovery"
-    await_held_again 3 || fail "$what: not copied again"
-    answered 1
-    expect_text "$err" 'rank 1 .* \(from the memory of rank 2\)' "what is said"
-    export CAIRN_SPAWNS=0
-    ;;
-esac
 
 echo "- a process and its holder at once: one of them from its file"
 place heat 4 2

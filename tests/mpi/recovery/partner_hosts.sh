@@ -8,7 +8,6 @@
 . "$(dirname "$0")/copies.bash"
 
 use_named_hosts
-export CAIRN_SPAWNS=0
 printf 'stone slots=3\ncairn slots=3\n' >"$room/hosts"
 dir=$room/dir
 job=("$jobs/heat" --size 240 --steps 300 --work 1000)

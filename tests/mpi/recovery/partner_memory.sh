@@ -13,7 +13,6 @@ seed=${CAIRN_SEED:-$RANDOM}
 RANDOM=$seed
 echo "seed $seed (CAIRN_SEED=$seed repeats it)"
 dir=$room/dir
-export CAIRN_SPAWNS=0
 heat=("$jobs/heat" --size 300 --steps 400 --work 1000)
 bank=("$jobs/bank" --transfers 800 --work 1000)
 

@@ -13,7 +13,6 @@ seed=${CAIRN_SEED:-$RANDOM}
 RANDOM=$seed
 echo "seed $seed (CAIRN_SEED=$seed repeats it)"
 dir=$room/dir
-export CAIRN_SPAWNS=0 # but where it is what is looked at
 heat=("$jobs/heat" --size 240 --steps 400 --work 1000)
 bank=("$jobs/bank" --transfers 800 --work 1000)
 
@@ -119,27 +118,22 @@ known=$(heartbeats "$dir" | sed 's/.* pid \([0-9]*\) .*/\1/' | sort)
 must_kill "$(comm -23 <(ranks_of "$pid" | sort) <(echo "$known") | head -n 1)"
 answered 0 0
 
-echo "- no spare: a rank is spawned"
-export CAIRN_SPAWNS=64
-killed 1 heat 3 0 --kill 1@50%
-killed 2 bank 3 1 --kill 2@30% --kill 0@70%
-echo "- the same for the only process that votes"
-killed 1 heat 2 0 --kill 0@50%
-
-echo "- mpirun hears of a death before it sees the connection's end, and its next one has the same number"
-REUSED=$room/reused LD_PRELOAD=$tools/preload_reuse.so killed 1 heat 3 0 --kill 1@50%
-[ -f "$room/reused" ] || fail "no number was used again"
-expect_no_text "$err" 'has not connected in time' "a rank that is spawned"
-
-echo "- Open MPI never comes back from starting a rank: another one starts one"
-LATE_PROCESS=3 LATE_MS=1000000000 LD_PRELOAD=$tools/preload_late_spawn.so killed 1 heat 3 0 --kill 1@50%
-expect_text "$err" 'a spawned rank has not connected in time: spawning another one' "a hanging MPI_Comm_spawn"
-export CAIRN_SPAWNS=0
-
-echo "- neither spare nor spawning: a new launch"
+echo "- the spares are used up: a new launch"
 CAIRN_KILL_WAITS=1 LINGER_TIMES=5 place bank 3 1 --kill 1@50% --kill 2@80%
 LINGER_TIMES=5 answered 1 1
 expect_text "$err" 'rank 2 is lost, and there is no spare left to replace it' "what is said"
+
+echo "- then the only process that votes is killed, with and without a survivor"
+for n in 2 1; do
+    CAIRN_KILL_WAITS=1 LINGER_TIMES=5 place heat $n 1 --kill 0@30% --kill 0@70%
+    LINGER_TIMES=5 answered 1 1
+    [ $n -eq 1 ] || expect_text "$err" 'rank 0 is lost, and there is no spare left to replace it' "$what"
+done
+
+echo "- --spares 0 is a run without spares"
+CAIRN_KILL_WAITS=1 LINGER_TIMES=5 place heat 2 0 --kill 0@50%
+LINGER_TIMES=5 answered 0 1
+expect_no_text "$err" 'no spare left' "$what"
 
 echo "- before the first snapshot: a new launch"
 place bank 3 1 --kill 1@0

@@ -4,7 +4,6 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
-export CAIRN_SPAWNS=0
 dir=$room/dir said=$room/said
 heat=("$jobs/heat" --size 64 --steps 200 --work 1000)
 

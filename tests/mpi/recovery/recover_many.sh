@@ -2,14 +2,14 @@
 # timeout: 300
 # wide
 # covers: src/rank/recovery src/rank/membership src/protocols/recovery
-# Many random SIGKILLs in one run, in place: heat and scan finish with the same answer as undisturbed; on spares
-# without a new launch.
+# Many random SIGKILLs in one run, in place: heat and scan finish with the same answer as undisturbed,
+# and without a new launch.
 #
-#   recover_many.sh [KILLS] [JOB...]      default: 5 kills, heat and scan, each on spares and by spawning;
+#   recover_many.sh [KILLS] [JOB...]      default: 5 kills, heat and scan;
 #                                         also there: layer, an MPI program
 #
 # Every kill is of a process drawn at random, at a moment drawn at random after all were at work again; one in four is of two
-# at once, so that a majority of those that vote may go. SEED=n repeats their choices. MODES="spares" or "spawn" chooses one.
+# at once, so that a majority of those that vote may go. SEED=n repeats their choices.
 . "$(dirname "$0")/../common.sh"
 
 limit=${LIMIT:-280}
@@ -21,7 +21,6 @@ seed=${SEED:-$((RANDOM * 32768 + RANDOM))}
 RANDOM=$((seed % 32768))
 dir=$room/dir
 n=4
-export CAIRN_SPAWNS=200
 echo "seed $seed (SEED=$seed repeats it)"
 
 # Longer than the kills take: each waits longer in its steps until they have happened.
@@ -65,33 +64,27 @@ for name in "${names[@]}"; do
     expect_code 0 "undisturbed $name"
     cp "$out" "$room/expected"
     rm -rf "$dir"
-    for mode in ${MODES:-spares spawn}; do
-        spares=0
-        [ "$mode" = spawn ] || spares=4 # and then two are kept ready
-        begun=$(date +%s.%N)
-        happened=0
-        work=2000
-        [ "$name" != scan ] || work=10000 # its wait for --read-rate
-        LINGER_TIMES=20 begin_lasting $work "$cairn" run --dir "$dir" -n $n --spares "$spares" --interval 0.1 \
-            --restarts 100 -- "${job[@]}"
-        while [ "$happened" -lt "$kills" ] && kill -0 "$pid" 2>/dev/null; do
-            until_true 60 at_work || fail "$name, $mode: not at work again within 60 s"
-            sleep "$(awk -v r=$((RANDOM % 100)) 'BEGIN { print r / 100 }')"
-            kill_some
-        done
-        let_go
-        finish
-        expect_code 0 "$name, $mode"
-        cmp -s "$out" "$room/expected" || fail "$name, $mode: another answer"
-        [ "$happened" -eq "$kills" ] || fail "$name, $mode: $happened of $kills kills happened"
-        relaunches=$(grep -c '; restart [0-9]* of ' "$err" || true)
-        most=0 # a recovery by spawning takes long on a busy machine, and more may die in it than it can bear
-        [ "$mode" != spawn ] || most=$(((kills + 4) / 5))
-        [ "$relaunches" -le "$most" ] || fail "$name, $mode: $relaunches new launches"
-        printf '%s, %s: %u kills, %u processes replaced, %u new launches, %.0f s\n' "$name" "$mode" "$happened" \
-            "$(replaced)" "$relaunches" "$(awk -v a="$begun" -v b="$(date +%s.%N)" 'BEGIN { print b - a }')"
-        [ -z "${KEEP_ERR-}" ] || cp "$err" "$KEEP_ERR-$name-$mode"
-        rm -rf "$dir"
+    begun=$(date +%s.%N)
+    happened=0
+    work=2000
+    [ "$name" != scan ] || work=10000 # its wait for --read-rate
+    LINGER_TIMES=20 begin_lasting $work "$cairn" run --dir "$dir" -n $n --spares "$kills" --interval 0.1 \
+        --restarts 100 -- "${job[@]}"
+    while [ "$happened" -lt "$kills" ] && kill -0 "$pid" 2>/dev/null; do
+        until_true 60 at_work || fail "$name: not at work again within 60 s"
+        sleep "$(awk -v r=$((RANDOM % 100)) 'BEGIN { print r / 100 }')"
+        kill_some
     done
+    let_go
+    finish
+    expect_code 0 "$name"
+    cmp -s "$out" "$room/expected" || fail "$name: another answer"
+    [ "$happened" -eq "$kills" ] || fail "$name: $happened of $kills kills happened"
+    relaunches=$(grep -c '; restart [0-9]* of ' "$err" || true)
+    [ "$relaunches" -eq 0 ] || fail "$name: $relaunches new launches"
+    printf '%s: %u kills, %u processes replaced, %u new launches, %.0f s\n' "$name" "$happened" \
+        "$(replaced)" "$relaunches" "$(awk -v a="$begun" -v b="$(date +%s.%N)" 'BEGIN { print b - a }')"
+    [ -z "${KEEP_ERR-}" ] || cp "$err" "$KEEP_ERR-$name"
+    rm -rf "$dir"
 done
 report

@@ -8,7 +8,6 @@
 . "$(dirname "$0")/../common.sh"
 
 use_named_hosts
-export CAIRN_SPAWNS=0
 printf 'stone slots=4\ncairn slots=3\nrock slots=3\npebble slots=4\n' >"$room/hosts"
 dir=$room/dir
 job=("$jobs/heat" --size 120 --steps 600 --work 1000)

@@ -11,7 +11,7 @@ use_named_hosts
 printf 'stone slots=3\ncairn slots=3\n' >"$room/hosts"
 dir=$room/dir
 heat=("$jobs/heat" --size 240 --steps 300 --work 1000)
-export CAIRN_KILL_WAITS=1 CAIRN_SPAWNS=0
+export CAIRN_KILL_WAITS=1
 # UCX warns of a variable that it does not know, by default on standard output.
 export UCX_TLS=tcp,self UCX_NET_DEVICES=lo UCX_NO_SUCH_SETTING=1 FI_PROVIDER=tcp,ofi_rxm FI_TCP_IFACE=lo
 declare -A options=(

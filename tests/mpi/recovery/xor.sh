@@ -13,7 +13,6 @@ seed=${CAIRN_SEED:-$RANDOM}
 RANDOM=$seed
 echo "seed $seed (CAIRN_SEED=$seed repeats it)"
 dir=$room/dir
-export CAIRN_SPAWNS=0
 heat=("$jobs/heat" --size 300 --steps 400 --work 1000)
 large=("$jobs/heat" --size 1500 --steps 100 --work 1000) # 18 pieces a process on 4, 15 on 5
 bank=("$jobs/bank" --transfers 800 --work 1000)
@@ -107,22 +106,6 @@ must_kill "$(pid_of 2)"
 answered 1
 expect_text "$err" 'rank 2 recovered in place on a spare from snapshot [0-9]+ \(from the memory of its group\)' "what is said"
 [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something was written: $(ls "$dir/snapshots")"
-
-case $(mpirun --version 2>/dev/null) in
-*'(Open MPI) 5.'*) ;; # spawns nothing
-*)
-    export CAIRN_SPAWNS=64
-    place large 4 0 xor
-    snapshot 4
-    lose_parts
-    must_kill "$(pid_of 1)"
-    until_true 30 recovered 1 || fail "$what: no recovery"
-    await_held_again 4 || fail "$what: not in the parities again"
-    answered 1
-    expect_text "$err" 'rank 1 .* \(from the memory of its group\)' "what is said"
-    export CAIRN_SPAWNS=0
-    ;;
-esac
 
 echo "- parities that change in memory are noticed: the file serves"
 export CAIRN_SHARED_MEMORY=0 # the damage is done in MPI_Isend

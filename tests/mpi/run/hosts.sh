@@ -46,7 +46,7 @@ disturbed() {
 }
 
 # Each variable makes the command line of mpirun longer.
-CAIRN_SHIP=0.02 CAIRN_ACCEPTORS=3 CAIRN_ELECTION=1 CAIRN_LEASES=0 CAIRN_LOG_SEGMENT=1048576 CAIRN_SPAWNS=4 \
+CAIRN_SHIP=0.02 CAIRN_ACCEPTORS=3 CAIRN_ELECTION=1 CAIRN_LEASES=0 CAIRN_LOG_SEGMENT=1048576 CAIRN_KEEP=3 \
     CAIRN_KILL_WAITS=1 CAIRN_RECORD=$room/history run "${start[0]}" run --trace --clock vector \
     --keep 3 --mtbf 3600 --wait-timeout 200 --spares 1 "${start[@]:2}"
 expect_code 0 "undisturbed"

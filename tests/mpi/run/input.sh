@@ -6,7 +6,6 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
-export CAIRN_SPAWNS=0
 in_place='^cairn: rank 0 recovered in place'
 cd "$room" && mkdir work || exit
 
@@ -34,16 +33,12 @@ killed "a file" "$file"
 expect_deaths 1 "$what"
 killed "a pipe" "$pipe"
 expect_deaths 1 "$what"
-if [ ${#raw[@]} -eq 0 ]; then # Open MPI 5 cannot spawn
-    count=3 BARE=1 CAIRN_SPAWNS=4 killed "a spawned rank has the command line and the folder" "$file" --spares 0
-    expect_text "$err" "$in_place" "$what"
-    echo "- process 0 is killed: a spawned rank is started by the program's script"
-    CAIRN_SPAWNS=4 run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0 --spares 0 -- \
-        sh -c 'cd work && exec "$0" . <../input' "$tools/layer_input"
-    expect_text "$out" '^seven 1400$' "a script"
-    expect_text "$err" "$in_place" "a script"
-    rm -rf dir work/killed
-fi
+echo "- process 0 is killed: the spare has the input that the program's script gives it"
+run "$cairn" run --quiet -n 2 --dir "$room/dir" --interval 0 --spares 1 -- \
+    sh -c 'cd work && exec "$0" . <../input' "$tools/layer_input"
+expect_text "$out" '^seven 1400$' "a script"
+expect_text "$err" "$in_place" "a script"
+rm -rf dir work/killed
 EARLY=1 killed "it reads before MPI_Init" "$file" --spares 1
 expect_text "$err" 'has read standard input before MPI_Init' "$what"
 REMOVE=$room/input killed "the spare does not find the file" "$file" --spares 1

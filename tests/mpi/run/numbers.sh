@@ -24,7 +24,7 @@ count_images 1e0
 count_images 1e9
 [ "$images" -eq 0 ] || fail "CAIRN_IMAGE_AFTER=1e9: $images images"
 
-for setting in CAIRN_LEASES=0.5 CAIRN_SPAWNS=many; do
+for setting in CAIRN_LEASES=0.5 CAIRN_LOG_SEGMENT=many; do
     run env "$setting" "$cairn" run --quiet -n 1 --dir "$room/$setting" -- "$jobs/heat" --size 8 --steps 1
     expect_code 1 "$setting"
     expect_text "$err" "${setting%=*}: not .*: ${setting#*=}\$" "$setting"

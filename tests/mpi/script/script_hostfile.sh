@@ -16,9 +16,9 @@ run "${as_user[@]}" "$job"
 grep '^rank . of 3' "$out" >"$room/plain"
 expect_text "$room/plain" '^rank 1 of 3 .* on moss ' "the script without Cairn"
 
-echo "- a new process takes the place of a rank"
+echo "- a spare takes the place of a rank"
 fresh
-begin_transparent --spares 0 --interval off -- "$job"
+begin_transparent --spares 1 --interval off -- "$job"
 await_step 1
 await_text "$(step_dir 1)/stdout" waiting
 kill -USR1 "$(supervisor_of 1)"

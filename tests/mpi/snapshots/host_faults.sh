@@ -57,7 +57,7 @@ case $(mpirun --version 2>/dev/null) in
     printf 'one slots=2\ntwo slots=3\nthree slots=3\n' >"$room/hosts"
     rm -rf "$dir"
     strikes='3 close 3 kill,2 rename 6 kill,0 open 9 kill'
-    CAIRN_SPAWNS=0 on 5 --files host --incremental --hostfile "$room/hosts" --spares 3 --hang-timeout "$patience"
+    on 5 --files host --incremental --hostfile "$room/hosts" --spares 3 --hang-timeout "$patience"
     expect_answer "in place"
     expect_deaths 3 "in place"
     expect_no_text "$err" '; restart ' "in place"

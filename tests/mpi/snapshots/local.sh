@@ -7,7 +7,6 @@ in_memory=yes
 
 dir=$room/dir
 local=$room/local
-export CAIRN_SPAWNS=0
 heat=("$jobs/heat" --size 300 --steps 400 --work 1000)
 
 run "$cairn" run --quiet -n 3 --dir "$dir" --interval off -- "${heat[@]}"

@@ -36,7 +36,7 @@ static void count_told(const world *w, const rank *r, uint32_t *lost, uint32_t *
         bool carries = process_of(w, view, i) != RC_NONE;
 
         *lost += carries && r->told[i];
-        *spares += !carries && !r->told[i] && !view->out[i] && i != r->reserved;
+        *spares += !carries && !r->told[i] && !view->out[i];
     }
 }
 
@@ -91,7 +91,7 @@ static void check_proposal(world *w, const rank *r, const rc_view *next)
         const uint32_t to = expanded.carrier[i];
 
         moved += to != from;
-        if ((to != from) != r->told[from] || (to != from && (r->told[to] || to == r->reserved))) {
+        if ((to != from) != r->told[from] || (to != from && r->told[to])) {
             rw_fail(w, PROPOSAL, "rank %u has process %u go from rank %u to %u, against its survey", rw_id(w, r), i,
                     from, to);
         }

@@ -416,11 +416,9 @@ void rw_look(world *w, rank *r)
     if (!r->leads && !w->all_look) {
         return;
     }
-    r->reserved = w->calm ? RC_NONE : w->anchor;
     const rc_survey survey = {.has_begun = r->started,
                               .suspects = suspects,
                               .suspect_count = list_suspects(w, r, suspects),
-                              .reserved = r->reserved,
                               .moves = r->proposed_moves,
                               .capacity = w->ranks - w->count};
 

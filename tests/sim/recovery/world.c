@@ -479,8 +479,6 @@ static void draw(world *w)
 {
     w->count = w->options->count > 0 ? w->options->count : 1 + (uint32_t)rw_below(w, PROCESSES_MAX);
     w->ranks = w->count + (uint32_t)rw_below(w, SPARES_MAX + 1);
-    w->anchor =
-        w->ranks > w->count && rw_one_in(w, 4) ? w->count + (uint32_t)rw_below(w, w->ranks - w->count) : RC_NONE;
     w->horizon = 300 * MILLISECOND + rw_below(w, 900 * MILLISECOND);
     w->delay = chance_scale(&w->random, 20, MILLISECOND);
     w->learning = chance_scale(&w->random, 50, 4 * MILLISECOND);

@@ -143,7 +143,6 @@ typedef struct rank {
     uint32_t void_told; /* as its core was, of that view's */
     uint64_t told_committed;
     bool told[RANKS_MAX]; /* it was suspected in the last survey */
-    uint32_t reserved;    /* likewise */
     uint64_t deluded[RANKS_MAX];
     bool outstanding;  /* a proposal is */
     uint32_t hopeless; /* view in which it was said, + 1 */
@@ -194,8 +193,7 @@ typedef struct world {
     uint64_t now, horizon, end; /* faults stop at horizon, the job at end */
     agenda agenda;
     uint32_t count, ranks, leader;
-    uint32_t begun;  /* processes */
-    uint32_t anchor; /* a spare that is reserved while things go wrong, or RC_NONE */
+    uint32_t begun; /* processes */
     bool calm;
     bool eager, all_look; /* commits are told at once; not only the leader looks who is silent */
     uint64_t delay, learning, restoring, patience, tick, pace;

@@ -128,7 +128,6 @@ void detector_open(rank *r)
                                          unwatch, probe,     is_busy, ask,   ended};
     const cairn_suspicion_options options = {.self = r->id,
                                              .processes = w->count,
-                                             .launched = w->rank_count,
                                              .count = w->rank_count,
                                              .fanout = SPANNING_FANOUT,
                                              .accrual = cairn_accrual_defaults(w->heartbeat)};

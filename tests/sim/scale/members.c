@@ -163,7 +163,6 @@ void members_survey(rank *r)
     uint32_t *suspects = world_allocate(w->rank_count, sizeof *suspects);
     rc_survey survey = {.has_begun = roll_is_complete(r->roll_call),
                         .suspects = suspects,
-                        .reserved = RC_NONE,
                         .moves = world_allocate(w->ranks_a_host, sizeof(rc_move)),
                         .capacity = w->ranks_a_host};
 

@@ -360,7 +360,6 @@ static void begin_rank(world *w, rank *r)
                                          unwatch, probe,   is_busy, ask,   ended};
     const cairn_suspicion_options options = {.self = r->id,
                                              .processes = w->paxos.count - w->paxos.spares,
-                                             .launched = w->paxos.count,
                                              .count = w->paxos.count,
                                              .fanout = w->paxos.fanout,
                                              .accrual = cairn_accrual_defaults(HEARTBEAT)};

@@ -91,8 +91,14 @@ cairn_status resume_change_carrier(cairn_invocation *stored, const cairn_strings
     const change c = {stored, given, note};
     const char *const earlier = stored->carrier != NULL ? stored->carrier : CAIRN_CARRIER_OPEN_MPI;
     const char *const arguments = remembered(&c, "mpirun-args");
+    const char *const spares = remembered(&c, "spares");
 
     if (strcmp(earlier, cairn_carrier.family) == 0) {
+        /* Up to release 0.5.0, a run could have copies with --spares 0. */
+        if (spares != NULL && strcmp(spares, "0") == 0 && remembered(&c, "copies") != NULL) {
+            cairn_pack_printf(note, "the run has no spares");
+            drop_failure_tolerance(&c);
+        }
         return CAIRN_OK;
     }
     /* Without them all ranks would run on this host. */

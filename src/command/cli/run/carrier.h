@@ -5,8 +5,8 @@
 
 #include "foundation/rundir/invocation.h"
 
-/* Removes those options from `stored`, and describes the change in `note`, which stays empty if
- * the MPI is the same. An option in `given` replaces the stored one, and is not mentioned.
+/* Removes those options from `stored`, and also copies that have no spares, and describes the change in
+ * `note`. An option in `given` replaces the stored one, and is not mentioned.
  * CAIRN_E_INVALID: the user must decide. */
 cairn_status resume_change_carrier(cairn_invocation *stored, const cairn_strings *given, cairn_pack *note,
                                    cairn_error *error);

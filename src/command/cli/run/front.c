@@ -203,7 +203,7 @@ static const char *option_for_steps(const cairn_run_options *options)
         (levels.local >= 0 || levels.memory >= 0)) {
         return "an interval for `local` or `memory`";
     }
-    if (options->spares != NO_SPARES) {
+    if (options->spares > 0) {
         return "--spares";
     }
     if (options->watch != NULL) {

@@ -307,8 +307,7 @@ static int resolve_launcher(command_line *line)
             return REFUSE("--%s-args is for --launcher %s", name, name);
         }
     }
-    options->in_place = options->spares != NO_SPARES;
-    options->spares = options->in_place ? options->spares : 0;
+    options->in_place = options->spares > 0;
     if (options->survive && options->in_place) {
         return REFUSE("--survive and --spares are different recovery modes: choose one");
     }
@@ -610,7 +609,7 @@ int run_check_for_script(const run_settings *settings)
                                      "the script look for its restart files");
     }
     options->kind = cairn_script_run;
-    options->in_place = options->spares != NO_SPARES;
+    options->in_place = options->spares > 0;
     cairn_error error;
     if (cairn_rundir_debug_check(&error) != CAIRN_OK || cairn_carrier_check(options, &error) != CAIRN_OK) {
         return cairn_cli_usage_error(settings->usage->name, "%s", error.text);

@@ -15,11 +15,9 @@
 
 run_settings run_default_settings(const cairn_usage *usage)
 {
-    return (run_settings){
-        .run =
-            {.spares = NO_SPARES, .restarts = 10, .hang_timeout = -1, .grace = -1, .base_grace = 30, .unless_done = -1},
-        .launcher = cairn_default_launcher()->name,
-        .usage = usage};
+    return (run_settings){.run = {.restarts = 10, .hang_timeout = -1, .grace = -1, .base_grace = 30, .unless_done = -1},
+                          .launcher = cairn_default_launcher()->name,
+                          .usage = usage};
 }
 
 static bool take_kill_order(const char **at, cairn_kill_order *order)

@@ -5,9 +5,8 @@
 #include "command/supervisor/options.h"
 #include "foundation/usage/usage.h"
 
-#define RUN_CONTINUE    (-1)       /* instead of an exit status */
-#define RUN_WRONG_GUESS (-2)       /* likewise: the job is a wrapper, and its files are rolled back */
-#define NO_SPARES       UINT32_MAX /* differs from --spares 0 */
+#define RUN_CONTINUE    (-1) /* instead of an exit status */
+#define RUN_WRONG_GUESS (-2) /* likewise: the job is a wrapper, and its files are rolled back */
 
 /* The table does not store these: two may be repeated, and of each pair the later one counts. */
 enum {

@@ -63,8 +63,7 @@ static void inherit(run_settings *settings)
     options->ranks = 0;
     options->launcher = cairn_launcher_named(settings->launcher);
     options->launcher_arguments = uses_srun ? settings->srun_args : settings->mpirun_args;
-    options->in_place = options->spares != NO_SPARES;
-    options->spares = options->in_place ? options->spares : 0;
+    options->in_place = options->spares > 0;
 }
 
 /* The launcher has refused the request, or had nothing to launch. */

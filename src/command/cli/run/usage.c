@@ -35,8 +35,8 @@ static const cairn_usage_row rows[] = {
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
     INTEGER("spares", spares, "S", 0, 1e4,
-            "replace a failed rank without a relaunch, if the job supports it: by one of S waiting spares, or by a "
-            "spawned process when none is left"),
+            "replace a failed rank without a relaunch, if the job supports it, by one of S waiting spares. When "
+            "none is left, the job is relaunched (default 0)"),
     USAGE_HELP('h'),
 
     USAGE_HEADING("Starting and resuming"),

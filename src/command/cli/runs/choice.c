@@ -608,7 +608,7 @@ static bool is_spent(const runs_choice *c, int exit_status)
     const cairn_run_options *const options = &c->settings->run;
 
     return exit_status == CAIRN_EXIT_OK && c->settings->is_in_front && is_beside_usual(c) && !wants_finished(options) &&
-           options->spares == NO_SPARES && !cairn_rundir_has(c->dir, RUNDIR_TRACE) && !cairn_config_is_set(CONFIG_LOG);
+           options->spares == 0 && !cairn_rundir_has(c->dir, RUNDIR_TRACE) && !cairn_config_is_set(CONFIG_LOG);
 }
 
 /* Whether the launcher has ended by itself without a rank, as it does after a mistyped option. */

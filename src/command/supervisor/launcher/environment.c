@@ -119,7 +119,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     char tools[CAIRN_PATH_BYTES];
 
     if (plan->options->in_place) {
-        (void)snprintf(spares, sizeof spares, "%u", cairn_plan_ranks(plan) - plan->options->ranks);
+        (void)snprintf(spares, sizeof spares, "%u", plan->options->spares);
     }
     if (plan->options->kind.is_step) {
         (void)snprintf(step, sizeof step, "%u", plan->options->step);
@@ -151,7 +151,6 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override_number(command, CONFIG_HOOK_TIMEOUT, plan->options->hook_timeout);
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
-    override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");
     override(command, CONFIG_INPUT, plan->input->reference);
     override(command, CONFIG_UNDO_FILES,
              plan->options->kind.ranks_keep_journal ? cairn_path_parent(tools, plan->program->companion) : "");

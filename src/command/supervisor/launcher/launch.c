@@ -6,9 +6,9 @@
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/terminal/relay.h"
 #include "foundation/base/array.h"
+#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
-#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
 #include "foundation/os/shell.h"
@@ -16,21 +16,20 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/findings.h"
-#include "foundation/rundir/paths.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
-/* Adds what the launcher starts for each rank. A spawned replacement does not know its rank yet. */
-static void add_rank_command(const cairn_launch_plan *plan, bool is_spawned, cairn_command *command)
+/* Adds what the launcher starts for each rank. */
+static void add_rank_command(const cairn_launch_plan *plan, cairn_command *command)
 {
     const cairn_run_options *const options = plan->options;
 
     if (options->view != NULL) {
         cairn_command_add(command, CAIRN_ARGV(options->view, options->dir));
     }
-    if (options->layout != NULL && options->layout->entry_tool != NULL && !is_spawned) {
+    if (options->layout != NULL && options->layout->entry_tool != NULL) {
         cairn_command_add(command, CAIRN_ARGV(options->layout->entry_tool, "enter", options->dir));
     }
     if (options->container != NULL) {
@@ -77,29 +76,9 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     if (plan->traits->rank_program[0] != '\0') {
         add_rank_program(plan, command);
     }
-    add_rank_command(plan, false, command);
+    add_rank_command(plan, command);
     free(user_arguments);
     return !command->arguments.has_failed && !command->environment.has_failed;
-}
-
-/* Records the command with which ranks spawn a replacement (rank/recovery/origin.c). A failure
- * is not reported here: with a full disk the launch fails anyway. */
-static void write_spawn_command(const cairn_launch_plan *plan)
-{
-    char path[CAIRN_PATH_BYTES];
-    cairn_command command = {0};
-    cairn_pack words = {0};
-
-    add_rank_command(plan, true, &command);
-    for (size_t i = 0; i < command.arguments.count; i++) {
-        cairn_pack_bytes(&words, command.arguments.items[i], strlen(command.arguments.items[i]) + 1);
-    }
-    if (!command.arguments.has_failed && cairn_pack_ok(&words) &&
-        cairn_rundir_path(path, plan->options->dir, RUNDIR_COMMAND, NULL) == CAIRN_OK) {
-        (void)cairn_replace_file(path, words.data, words.bytes, NULL);
-    }
-    cairn_command_free(&command);
-    free(words.data);
 }
 
 static void log_command(const cairn_launch_plan *plan, const cairn_command *command, cairn_console *console)
@@ -161,9 +140,9 @@ static void debug_command(const cairn_launch_plan *plan, const cairn_command *co
 
         cairn_pack_printf(&line, " %.*s%s", (int)length, words->items[i], words->items[i][length] != '\0' ? "..." : "");
     }
-    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s (ranks: %u, with spares and anchor: %u)%s%s", plan->number,
-                plan->program->path, plan->options->ranks, cairn_plan_ranks(plan),
-                plan->reason[0] != '\0' ? ", because " : "", plan->reason);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "launch %u starts %s (ranks: %u, with spares: %u)%s%s", plan->number, plan->program->path,
+                plan->options->ranks, cairn_plan_ranks(plan), plan->reason[0] != '\0' ? ", because " : "",
+                plan->reason);
     CAIRN_DEBUG(DEBUG_LAUNCH, "its command is:%s", cairn_shell_text(&line));
     free(line.data);
 }
@@ -309,9 +288,6 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     cairn_findings_clear(plan->options->dir);
     if (plan->traits->is_local) {
         cairn_scratch_create(&launch->scratch, plan->run_id, plan->options->kind.is_part);
-    }
-    if (plan->options->in_place) {
-        write_spawn_command(plan);
     }
     cairn_launch_environment(plan, &command);
     status = cairn_exports_write(plan, &command, launch->exports, error);

@@ -15,13 +15,10 @@ typedef struct cairn_launcher_traits {
     char path[CAIRN_PATH_BYTES];         /* of the launcher; "": the one in PATH */
     char own_mpi[CAIRN_PATH_BYTES];      /* the prefix of the archive's MPI, if the ranks use that; or "" */
     bool is_local;                       /* all ranks are known to run on this host */
-    /* One more rank is launched, which only waits: mpirun ends a job when the last rank that it
-     * launched has ended, even if ranks that were spawned later still run. */
-    bool has_anchor;
-    bool blocks_sigterm;               /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
-    bool reports_rank_ends;            /* it prints how each rank ends while failures are tolerated */
-    bool follows_hostfile;             /* it has no other list of hosts, so it numbers its daemons in that order */
-    char no_sigterm[CAIRN_PATH_BYTES]; /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
+    bool blocks_sigterm;                 /* it outlives the SIGTERM that Slurm sends to all; SIGINT ends it */
+    bool reports_rank_ends;              /* it prints how each rank ends while failures are tolerated */
+    bool follows_hostfile;               /* it has no other list of hosts, so it numbers its daemons in that order */
+    char no_sigterm[CAIRN_PATH_BYTES];   /* for blocks_sigterm: the prefix of the daemons (no_sigterm.h) */
     /* cairn-rank, which starts each rank and reports its end (hydra/messages.h); "": none. */
     char rank_program[CAIRN_PATH_BYTES];
     const char *srun_plugin; /* for `srun --mpi`; NULL: the user has chosen one */
@@ -110,10 +107,10 @@ static inline bool cairn_plan_has_launcher_input(const cairn_launch_plan *plan)
     return !plan->options->kind.saves_processes && (plan->input->file >= 0 || plan->input->stream != NULL);
 }
 
-/* The number of ranks that the launcher starts: the job's, the spares and the anchor. */
+/* The number of ranks that the launcher starts: the job's and the spares. */
 static inline uint32_t cairn_plan_ranks(const cairn_launch_plan *plan)
 {
-    return plan->options->ranks + plan->options->spares + plan->traits->has_anchor;
+    return plan->options->ranks + plan->options->spares;
 }
 
 #endif

@@ -61,7 +61,7 @@ cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *
     const uint32_t count = cairn_plan_ranks(plan);
     const cairn_host_wishes request = {.wished = layout->host_of,
                                        .ranks = plan->options->ranks,
-                                       .spares = count - plan->options->ranks,
+                                       .spares = plan->options->spares,
                                        .fills_first = layout->is_refitted};
     cairn_host_load *const left = calloc(hosts->count, sizeof *left);
     uint32_t *const host_of = calloc(count, sizeof *host_of);

@@ -33,7 +33,7 @@ int32_t cairn_evidence_finished_rank(const cairn_evidence *evidence)
     return found;
 }
 
-/* Returns NULL for a rank that was spawned later, which the launcher's reports name differently. */
+/* Returns NULL if the heartbeat names no rank of the launcher. */
 static const cairn_rank_end *reported_end(const cairn_evidence *evidence, const cairn_heartbeat *rank)
 {
     const cairn_report *const report = &evidence->report;

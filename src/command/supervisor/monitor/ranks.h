@@ -1,5 +1,5 @@
-/* The ranks of a launch, as their heartbeats show them. Spares and the anchor are not among them; a
- * replacement has the number of the rank that it replaces.
+/* The ranks of a launch, as their heartbeats show them. Spares are not among them; a replacement
+ * has the number of the rank that it replaces.
  *
  * While all is well, the supervisor needs the root's summary of all ranks (heartbeat/beat_relay.h),
  * and the heartbeats of this host. A root on this host sends the first (heartbeat/line.h), and the

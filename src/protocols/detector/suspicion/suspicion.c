@@ -331,11 +331,6 @@ void cairn_suspicion_moved(cairn_suspicion *core, uint32_t peer, uint32_t from, 
     suspicion_move_end(core, peer, from);
 }
 
-void cairn_suspicion_located(cairn_suspicion *core, uint32_t peer)
-{
-    suspicion_drop(core, peer);
-}
-
 /* ---------------------------------------------------------------- results */
 
 uint32_t cairn_suspicion_next_suspect(const cairn_suspicion *core, uint32_t first)

@@ -49,7 +49,7 @@ typedef struct cairn_suspicion_message {
 /* None of these may call the core. A watched peer has a slot: the lowest number that is free. */
 typedef struct cairn_suspicion_shell {
     void *context;
-    /* No rank is this peer: not yet, or it was declared lost. */
+    /* No rank is this peer: it was declared lost, or is a spare that has got a process. */
     bool (*is_absent)(void *context, uint32_t peer);
     uint32_t (*host_of)(void *context, uint32_t peer);
     /* When other traffic last showed that the peer works; 0: never. */
@@ -71,7 +71,7 @@ typedef struct cairn_suspicion_shell {
 
 typedef struct cairn_suspicion_options {
     uint32_t self;
-    uint32_t processes, launched, count; /* peers: processes, then spares of the launch, then later ones */
+    uint32_t processes, count; /* peers: the processes, then the spares */
     uint32_t fanout;
     uint64_t lost_after_us; /* a fixed timeout in place of accrual.h; 0: none */
     cairn_accrual_options accrual;
@@ -102,8 +102,6 @@ void cairn_suspicion_receive(cairn_suspicion *core, uint32_t from, const cairn_s
 void cairn_suspicion_exited(cairn_suspicion *core, uint32_t slot, uint64_t now_us);
 /* The rank that was peer `from`, perhaps this one, is `peer` from now on. */
 void cairn_suspicion_moved(cairn_suspicion *core, uint32_t peer, uint32_t from, uint64_t now_us);
-/* The shell has learned where the peer is: it is watched anew. */
-void cairn_suspicion_located(cairn_suspicion *core, uint32_t peer);
 
 /* The lowest peer from `first` on that the leader suspects, or that has ended; or SUSPICION_NONE. */
 uint32_t cairn_suspicion_next_suspect(const cairn_suspicion *core, uint32_t first);

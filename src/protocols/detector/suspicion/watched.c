@@ -202,8 +202,8 @@ static void want_all(cairn_suspicion *core)
     for (uint32_t child = o->self; (child = spanning_peers_next_child(&tree, o->self, child)) != SPANNING_NONE;) {
         want_neighbour(core, child);
     }
-    for (uint32_t i = 0; i < DISTANT_PEERS && o->self < o->launched; i++) {
-        want(core, (o->self + (o->launched / 2) + i) % o->launched, ROLE_HELD);
+    for (uint32_t i = 0; i < DISTANT_PEERS; i++) {
+        want(core, (o->self + (o->count / 2) + i) % o->count, ROLE_HELD);
     }
     if (suspicion_leads(core)) {
         want_as_leader(core, &tree);

@@ -85,6 +85,16 @@ void place_copies(cairn_process *p)
     }
 }
 
+static bool rank_list_has(const rank_list *list, uint32_t rank)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (list->ranks[i] == rank) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The moves of a view are the history of the launch, so they give the hosts in each earlier view. */
 static void list_earlier_partners(cairn_process *p, rank_list *partners)
 {

@@ -2,14 +2,10 @@
  *
  * KILLS has the deaths of a run, one after the other, each as PROCESS:MOMENTS:MICROSECONDS. This
  * process comes to so many moments after the death before, and so much later it is killed by a
- * timer, whatever it does then. KILLS_ROOM is a folder, where a file tells of each death.
- *
- * KILLS_AFTER, if set, is a pattern of file names. A process whose death is due goes on slowly
- * until such a file exists. */
+ * timer, whatever it does then. KILLS_ROOM is a folder, where a file tells of each death. */
 #include "moment.h"
 
 #include <fcntl.h>
-#include <glob.h>
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -47,23 +43,6 @@ static const char *find(unsigned death)
     return all;
 }
 
-static bool may_die(void)
-{
-    const struct timespec pause = {.tv_nsec = 100000000};
-    const char *pattern = getenv("KILLS_AFTER");
-    glob_t found;
-
-    if (pattern == NULL) {
-        return true;
-    }
-    if (glob(pattern, 0, NULL, &found) == 0) {
-        globfree(&found);
-        return true;
-    }
-    (void)nanosleep(&pause, NULL);
-    return false;
-}
-
 void moment(int process)
 {
     static unsigned death;
@@ -83,7 +62,7 @@ void moment(int process)
         moment(process);
         return;
     }
-    if (strtol(next, &rest, 10) == process && passed++ >= strtol(rest + 1, &rest, 10) && may_die()) {
+    if (strtol(next, &rest, 10) == process && passed++ >= strtol(rest + 1, &rest, 10)) {
         const int file = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0600);
 
         if (file >= 0) {

@@ -38,8 +38,8 @@ expect_text "$notes" 'recovered in place .* from snapshot 1,' "$what"
 reach 4 && take_snapshot
 expect_completion
 
-afresh "during a recovery, and during the undo; the last rank is spawned"
-begin_with_gate '*/log.2' -n 3 --spares 2 --interval off -- "${steps[@]}"
+afresh "during a recovery, and during the undo"
+begin_with_gate '*/log.2' -n 3 --spares 3 --interval off -- "${steps[@]}"
 reach 1 && take_snapshot
 reach 3 && shut_gate && kill_program 1
 await "the undo" has_open 0 '*/log.2'

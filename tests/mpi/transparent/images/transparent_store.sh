@@ -146,14 +146,14 @@ end_run
 expect_text "$notes" 'restarted from snapshot' "$what"
 
 for copies in partner xor; do
-    new_run "snapshots in memory, copies: $copies" --spares 1 --copies "$copies" --interval shared=off,memory=0.2
+    new_run "snapshots in memory, copies: $copies" --spares 2 --copies "$copies" --interval shared=off,memory=0.2
     await_any_snapshot
     advance
     kill_program 0
     await_recoveries 1
     advance
     await_any_snapshot
-    kill_program 1 # its replacement is spawned
+    kill_program 1
     await_recoveries 2
     end_run
     has_lines "$notes" 'recovered in place .*from the memory' 2 || fail "$what: not from memory"

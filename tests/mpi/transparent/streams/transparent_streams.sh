@@ -116,7 +116,7 @@ expect_rank_lines "$joined" 2 5010 "a reader that is gone"
 echo "- input keeps its position; a resumed run needs the same input or none"
 fresh
 seq -f %200g 6000 >"$room/input" # more than a pipe holds
-command=(-n 2 --spares 0 --interval off -- "$program" copy=1000 gate=1 copy=1000 gate=2 copy=9000)
+command=(-n 2 --spares 1 --interval off -- "$program" copy=1000 gate=1 copy=1000 gate=2 copy=9000)
 input=$room/input begin_transparent "${command[@]}"
 at_gate 1
 take_snapshot

@@ -14,7 +14,7 @@ static void skip_components(const cairn_openmpi *openmpi, cairn_command *command
 void cairn_openmpi_start_lightly(const cairn_launch_plan *plan, cairn_command *command)
 {
     const cairn_run_options *const options = plan->options;
-    const bool is_small = !options->in_place && options->ranks <= FEW_RANKS;
+    const bool is_small = cairn_plan_ranks(plan) <= FEW_RANKS;
     const bool has_arguments = options->launcher_arguments != NULL && options->launcher_arguments[0] != '\0';
 
     /* In every process hwloc would load X11 and OpenCL, read each PCI device, and move to each CPU
@@ -32,8 +32,8 @@ void cairn_openmpi_start_lightly(const cairn_launch_plan *plan, cairn_command *c
         skip_components(plan->traits->openmpi, command);
     }
     /* PMIx's store in shared files takes longer to create than a few ranks take to ask mpirun for
-     * their keys. With 32 ranks it is the faster way, and spawned ranks keep it too. A companion
-     * hides PMIx's variables from its program. */
+     * their keys. With 32 ranks it is the faster way. A companion hides PMIx's variables
+     * from its program. */
     if (options->kind.saves_processes && is_small) {
         cairn_command_default_env(command, "PMIX_MCA_gds", "hash");
     }

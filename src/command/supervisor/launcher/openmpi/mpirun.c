@@ -164,8 +164,6 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
     /* In a batch job the order is the allocation's, which a user's hostfile need not have. */
     traits->follows_hostfile = !has_other_hosts && (options->hostfile == NULL || !cairn_in_batch_job()) &&
                                (options->layout == NULL || options->layout->is_in_order);
-    traits->has_anchor =
-        options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
     /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
      * The ranks need mpirun and its daemons for a last snapshot in between. */
     const bool gets_sigterm = (cairn_launch_warning_signals(options) & 1U << SIGTERM) != 0;
@@ -265,7 +263,7 @@ static void add_placement(const builder *b)
     if (plan->placement.hostfile[0] != '\0') {
         cairn_command_add(b->command, CAIRN_ARGV("--hostfile", plan->placement.hostfile));
     }
-    if ((plan->options->in_place || cairn_plan_ranks(plan) > plan->placement.slots) && !user_sets(b, "oversubscribe")) {
+    if (cairn_plan_ranks(plan) > plan->placement.slots && !user_sets(b, "oversubscribe")) {
         add_default(b, b->openmpi->oversubscribe[0], b->openmpi->oversubscribe);
     }
     add_binding(b);
@@ -326,7 +324,7 @@ static void add_one_host(const builder *b, const cairn_scratch *scratch)
     if (!user_sets(b, "pml") && !user_sets(b, "btl") && !user_sets(b, "mtl")) {
         add_rank_parameter(b, "pml", "ob1");
         add_rank_parameter(b, "btl", openmpi->local_btl);
-        add_rank_parameter(b, "btl_tcp_if_include", "lo"); /* reaches ranks that are spawned later */
+        add_rank_parameter(b, "btl_tcp_if_include", "lo"); /* reaches what the program spawns */
         cairn_openmpi_start_lightly(b->plan, b->command);
     }
     /* The default starter fails where ssh is missing, although it would not use it. */
@@ -394,23 +392,14 @@ static void set_environment(const builder *b)
 {
     const cairn_launcher_traits *const traits = b->plan->traits;
     const cairn_openmpi *const openmpi = b->openmpi;
-    const char *agent = traits->blocks_sigterm ? openmpi->agent_without_sigterm : NULL;
     char variable[VARIABLE_BYTES];
 
-    /* PMIx 4.2 may close the connection of a failed rank without telling libevent, which then
-     * ignores the next connection with that descriptor: a spawned rank hangs in MPI_Init, and its
-     * parent in MPI_Comm_spawn. Unlike epoll, poll reports a closed descriptor, and PMIx
-     * recovers. */
-    if (traits->has_anchor) {
-        cairn_command_default_env(b->command, "EVENT_NOEPOLL", "1");
-        agent = agent == NULL && !traits->is_local ? openmpi->agent_without_epoll : agent;
-    }
     (void)snprintf(variable, sizeof variable, "%s%s", openmpi->launcher_prefix, openmpi->launch_agent);
     if (traits->own_mpi[0] != '\0' && !user_sets(b, openmpi->launch_agent)) {
         cairn_command_setenv(b->command, variable, "%s %s/bin/prted",
                              traits->blocks_sigterm ? traits->no_sigterm : "env", traits->own_mpi);
-    } else if (agent != NULL && !user_sets(b, openmpi->launch_agent)) {
-        cairn_command_setenv(b->command, variable, "%s%s", traits->blocks_sigterm ? traits->no_sigterm : "", agent);
+    } else if (traits->blocks_sigterm && !user_sets(b, openmpi->launch_agent)) {
+        cairn_command_setenv(b->command, variable, "%s %s", traits->no_sigterm, openmpi->daemon);
     }
     if (b->plan->options->allocation.nodes.count > 0) {
         cairn_scheduler_prepare_launcher(SCHEDULER_OPEN_MPI, &b->command->environment);

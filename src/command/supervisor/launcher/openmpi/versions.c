@@ -47,8 +47,7 @@ static const cairn_openmpi version_4 = {
     .local_btl = "self,vader,tcp",
     .local_plm = "isolated",
     .minimal = minimal_4,
-    .agent_without_epoll = "env EVENT_NOEPOLL=1 orted",
-    .agent_without_sigterm = " EVENT_NOEPOLL=1 orted",
+    .daemon = "orted",
 };
 
 static const cairn_openmpi version_5 = {
@@ -77,7 +76,7 @@ static const cairn_openmpi version_5 = {
     .shells_at_once = "plm_ssh_num_concurrent",
     .bind_to_core = "core:overload-allowed:if-supported",
     .local_btl = "self,sm",
-    .agent_without_sigterm = " prted",
+    .daemon = "prted",
 };
 
 const cairn_openmpi *cairn_openmpi_of_major(unsigned major)

@@ -42,8 +42,7 @@ typedef struct cairn_openmpi {
     const char *end_reports_level;
     const char *bind_to_core;          /* also with more processes than cores */
     const char *local_btl, *local_plm; /* the transports and the starter for one host */
-    const char *agent_without_epoll;   /* NULL: this version cannot spawn ranks that all can reach */
-    const char *agent_without_sigterm; /* follows cairn_no_sigterm_prefix */
+    const char *daemon;                /* the program that launch_agent is by default */
     /* The variables that leave out what a few companions on one host do not use. */
     const cairn_openmpi_setting *minimal;
 } cairn_openmpi;
