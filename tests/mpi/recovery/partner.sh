@@ -159,4 +159,18 @@ for ((trial = 1; trial <= trials; trial++)); do
     cmp -s "$out" "$expected" || fail "$what: another answer"
     expect_deaths 1+ "$what"
 done
+
+what="a run that release 0.5.0 has stored with copies and --spares 0"
+echo "- $what"
+rm -rf "$dir"
+begin_lasting 1000 "$cairn" run -n 2 --spares 1 --copies partner --dir "$dir" --interval shared=0.1,memory=9 -- \
+    "$jobs/heat" --size 64 --steps 200 --work 1000
+await "a snapshot" has_committed "$dir"
+stop_run "$dir"
+let_go
+sed -i '/"checksum"/d; s/"spares=1"/"spares=0"/' "$dir/invocation.json"
+run "$cairn" resume "$dir"
+expect_code 0 "$what"
+expect_text "$err" 'the run has no spares; .*--copies partner is dropped' "$what"
+expect_text "$err" 'restarted from snapshot' "$what"
 report
