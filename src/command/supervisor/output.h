@@ -16,7 +16,9 @@
  *   output/exact.c        joins the ranks' files of a step
  *   output/step_logs.c    puts that in place of the step's lines in its script's log
  *   output/disturbed.c    tells whether a failure or a stop can have caused a difference
- *   output/destination.c  writes, and records what was shown
+ *   output/destination.c  decides when the text that is to be shown is written
+ *   output/writer.c       writes it, in step with its records
+ *   output/shown.c        records how much was shown, and recovers that after a crash
  *   output/batch.c        lets a file get everything exactly once
  *   output/pieces.c       knows where each piece of output has gone
  *   output/file.c         remembers the file for a resumed run

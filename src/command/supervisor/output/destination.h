@@ -1,12 +1,6 @@
-/* Where one stream of a run is shown, and the record of how much of each rank's output is there.
- *
- * A regular file gets its output in batches (batch.h). A thread writes and syncs them, so that the
- * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived:
- * RUNDIR_SHOWN is updated after each write, and a supervisor that is killed in between repeats that
- * write, which makes the run inexact.
- *
- * Output is not held back if its record cannot be written. The record is then marked as *stale*, by an
- * empty file, for which even a full disk has space. */
+/* Where one stream of a run is shown. It collects the ranks' text, and decides when that is written
+ * (writer.h) and recorded (shown.h). A pipe or a terminal gets each text at once. For a regular file
+ * a thread writes and syncs batches, so that the supervision never waits for a disk. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 #define CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 
@@ -151,9 +145,6 @@ void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent);
 cairn_status cairn_destination_wait(cairn_destination *d, cairn_error *error);
 /* The same, and then stores the readers durably in RUNDIR_SHOWN. */
 cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error);
-
-/* Makes a regular file durable, with its name. */
-cairn_status cairn_destination_sync_file(int fd, const char *name, cairn_error *error);
 
 /* Call it whenever a rank has printed. */
 void cairn_destination_note_flow(cairn_destination *d);

@@ -2,6 +2,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
@@ -64,6 +65,22 @@ bool cairn_output_fd_flush(int fd)
     const int copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 
     return copy >= 0 && close(copy) == 0;
+}
+
+/* The shell has made the file's name, and has not synced it. Its directory may not be readable. */
+cairn_status cairn_output_fd_sync(int fd, const char *name, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!cairn_output_fd_is_file(fd)) {
+        return CAIRN_OK;
+    }
+    const int failure = cairn_sync_descriptor(fd);
+
+    if (failure == 0 && cairn_proc_fd_path(fd, path) && path[0] == '/') {
+        (void)cairn_sync_directory(cairn_path_parent(path, path), NULL);
+    }
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, name, "sync");
 }
 
 int cairn_output_fd_reopen(int fd)

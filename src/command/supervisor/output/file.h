@@ -17,6 +17,8 @@ uint64_t cairn_output_fd_size(int fd);
 uint64_t cairn_output_fd_offset(int fd);
 /* Does what closing would, and leaves it open: a server of NFS gets what was written. */
 bool cairn_output_fd_flush(int fd);
+/* Makes a regular file durable, with its name. */
+cairn_status cairn_output_fd_sync(int fd, const char *name, cairn_error *error);
 /* Opens the file again, without O_APPEND: for writing too if it may. Returns -1 with errno set. */
 int cairn_output_fd_reopen(int fd);
 

@@ -315,7 +315,7 @@ cairn_status cairn_rewind_to(cairn_destination *d, uint64_t offset, cairn_error 
     if (keep_pieces(d, kept, error) != CAIRN_OK) {
         return error->status;
     }
-    return cairn_destination_sync_file(d->fd, d->name, error);
+    return cairn_output_fd_sync(d->fd, d->name, error);
 }
 
 /* ---------------------------------------------------------------- a repeat that differs */

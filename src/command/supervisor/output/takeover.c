@@ -138,7 +138,7 @@ static cairn_status add_pieces(cairn_destination *d, int file, uint64_t end, cai
     if (got < 0) {
         return cairn_fail_errno(error, errno, d->name, "read");
     }
-    return cairn_destination_sync_file(file, d->name, error);
+    return cairn_output_fd_sync(file, d->name, error);
 }
 
 /* Keeps only the pieces that end at this place or before. */

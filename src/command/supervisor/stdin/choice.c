@@ -168,7 +168,9 @@ static cairn_status examine_for_checksum(cairn_job_input *input, const cairn_run
         }
     }
     cairn_input_copy_init_file(&input->earlier, cairn_proc_path(path, getpid(), "fd/%d", input->file));
-    status = status == CAIRN_OK ? cairn_input_copy_refresh(&input->earlier, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_input_copy_refresh(&input->earlier, error);
+    }
     if (!source->has_ended || cairn_input_source_seen(source) == 0) {
         cairn_close(&input->file);
     }
@@ -300,19 +302,29 @@ static cairn_status create_copy(cairn_job_input *input, uint64_t inherited, bool
     char block[CAIRN_INPUT_BLOCK_BYTES];
 
     (void)cairn_remove_tree(copy->dir, NULL);
-    cairn_status status = cairn_make_directories(copy->dir, error);
+    if (cairn_make_directories(copy->dir, error) != CAIRN_OK) {
+        return error->status;
+    }
     (void)chmod(copy->dir, 0700);
-    status = status == CAIRN_OK ? cairn_input_copy_create(copy, is_typed, error) : status;
-    if (status == CAIRN_OK && inherited > input->earlier.bytes) {
+    if (cairn_input_copy_create(copy, is_typed, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (inherited > input->earlier.bytes) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s, the copy of standard input, has lost its end",
                           input->earlier.path);
     }
-    for (size_t bytes = 0; status == CAIRN_OK && copy->bytes < inherited;) {
-        status = cairn_input_copy_read(&input->earlier, copy->bytes, block, &bytes, error);
+    while (copy->bytes < inherited) {
+        size_t bytes = 0;
+
+        if (cairn_input_copy_read(&input->earlier, copy->bytes, block, &bytes, error) != CAIRN_OK) {
+            return error->status;
+        }
         bytes = inherited - copy->bytes < bytes ? (size_t)(inherited - copy->bytes) : bytes;
-        status = status == CAIRN_OK ? cairn_input_copy_store(copy, block, bytes, copy->bytes, is_typed, error) : status;
+        if (cairn_input_copy_store(copy, block, bytes, copy->bytes, is_typed, error) != CAIRN_OK) {
+            return error->status;
+        }
     }
-    return status;
+    return CAIRN_OK;
 }
 
 /* The companion of a script sees only that the stand-in of a step polls the input. */
@@ -383,12 +395,14 @@ static cairn_status continue_copy(cairn_job_input *input, bool is_refused, cairn
 static cairn_status use_own_copy(cairn_job_input *input, const cairn_run *run, const char *dir, cairn_error *error)
 {
     const bool is_refused = !is_copied(input->digest);
-    cairn_status status = cairn_input_check_run(run->options->dir, run->record, error);
 
-    status = status == CAIRN_OK ? new_stream(input, run, dir, error) : status;
-    status = status == CAIRN_OK ? cairn_input_copy_refresh(&input->stream->copy, error) : status;
-    status = status == CAIRN_OK ? cairn_input_copy_set_cut(&input->stream->copy, false, error) : status;
-    return status == CAIRN_OK ? continue_copy(input, is_refused, error) : status;
+    if (cairn_input_check_run(run->options->dir, run->record, error) != CAIRN_OK ||
+        new_stream(input, run, dir, error) != CAIRN_OK ||
+        cairn_input_copy_refresh(&input->stream->copy, error) != CAIRN_OK ||
+        cairn_input_copy_set_cut(&input->stream->copy, false, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return continue_copy(input, is_refused, error);
 }
 
 /* `cairn resume` begins a new run with the input of the last one. */
@@ -398,27 +412,29 @@ static cairn_status use_earlier_copy(cairn_job_input *input, const cairn_run *ru
         cairn_input_copy_refresh(&input->earlier, NULL) != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_STATE, "the run had standard input, which DIR does not have: add < FILE");
     }
-    cairn_status status = new_stream(input, run, dir, error);
-
-    status = status == CAIRN_OK ? create_copy(input, input->earlier.bytes, false, error) : status;
-    if (status == CAIRN_OK && input->earlier.is_complete) {
+    if (new_stream(input, run, dir, error) != CAIRN_OK ||
+        create_copy(input, input->earlier.bytes, false, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (input->earlier.is_complete) {
         return cairn_input_stream_end(input->stream, error);
     }
-    return status == CAIRN_OK ? continue_copy(input, false, error) : status;
+    return continue_copy(input, false, error);
 }
 
 static cairn_status use_new_copy(cairn_job_input *input, const cairn_run *run, const char *dir, cairn_error *error)
 {
     cairn_input_source *const source = cairn_input_source_get();
-    const cairn_status status = new_stream(input, run, dir, error);
 
+    if (new_stream(input, run, dir, error) != CAIRN_OK) {
+        return error->status;
+    }
     if (source->consumed.bytes > 0 && source->consumed.bytes >= source->offset) {
         cairn_input_copy_close(&input->earlier);
         input->earlier = source->consumed;
         source->consumed.bytes = 0;
     }
-    return status == CAIRN_OK ? create_copy(input, source->offset, source->kind == CAIRN_SOURCE_TERMINAL, error)
-                              : status;
+    return create_copy(input, source->offset, source->kind == CAIRN_SOURCE_TERMINAL, error);
 }
 
 /* A transparent run needs a copy of a file. It can be made again only from the same input. */
@@ -427,7 +443,7 @@ static cairn_status keep_file(const cairn_job_input *input, const cairn_run *run
     char digest[CAIRN_DIGEST_TEXT_BYTES];
     char path[CAIRN_PATH_BYTES];
     char parent[CAIRN_PATH_BYTES];
-    cairn_status status = cairn_input_check_run(run->options->dir, run->record, error);
+    const cairn_status status = cairn_input_check_run(run->options->dir, run->record, error);
 
     if (status != CAIRN_E_CORRUPT) {
         return status;
@@ -437,20 +453,23 @@ static cairn_status keep_file(const cairn_job_input *input, const cairn_run *run
         return status;
     }
     (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, RUNDIR_KEPT_INPUT, NULL);
-    status = cairn_make_directories(cairn_path_parent(parent, path), error);
-    if (status == CAIRN_OK && !cairn_input_copy_remove(path)) { /* nothing must be written through a link */
+    if (cairn_make_directories(cairn_path_parent(parent, path), error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (!cairn_input_copy_remove(path)) { /* nothing must be written through a link */
         return cairn_fail_errno(error, errno, path, "remove");
     }
-    if (status == CAIRN_OK && !cairn_job_input_link(input, path)) {
-        status = cairn_job_input_keep(input, path, error);
-    } else if (status == CAIRN_OK) {
+    if (cairn_job_input_link(input, path)) {
         cairn_console_print(run->console, CAIRN_WARNING,
                             "the disk of the snapshots has no space for a copy of standard input, so that file must "
                             "not change until the run has finished");
+    } else if (cairn_job_input_keep(input, path, error) != CAIRN_OK) {
+        return error->status;
     }
-    return status != CAIRN_OK || cairn_input_check_run(run->options->dir, run->record, NULL) == CAIRN_OK
-               ? status
-               : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
+    if (cairn_input_check_run(run->options->dir, run->record, NULL) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);
+    }
+    return CAIRN_OK;
 }
 
 static cairn_status use_file(cairn_job_input *input, const cairn_run *run, const char *dir, cairn_error *error)
@@ -464,7 +483,10 @@ static cairn_status use_file(cairn_job_input *input, const cairn_run *run, const
         }
     }
     (void)cairn_remove_tree(dir, NULL);
-    return run->options->kind.saves_processes ? keep_file(input, run, error) : CAIRN_OK;
+    if (!run->options->kind.saves_processes) {
+        return CAIRN_OK;
+    }
+    return keep_file(input, run, error);
 }
 
 cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_error *error)
