@@ -6,6 +6,7 @@ in_memory=yes
 # shellcheck source=tests/mpi/run/runs.bash
 . "$(dirname "$0")/runs.bash"
 doubt='cannot tell whether its reader has kept the earlier lines. Add --new-lines .* or --all-lines'
+loop='while read -r line; do echo "$line" >>log; done'
 
 # new_run WHAT: ./count prints "line N" once the file N exists, and ends when `end` does. These files
 # lie where no rollback changes them. The lines use $job for the command.
@@ -75,19 +76,6 @@ expect_quiet() {
     expect_no_text "$err" 'cannot tell|tee -a' "$what: $1"
 }
 
-# As subprocess.run does after its timeout, it kills the command, and then tries again.
-cat >"$room/retry.py" <<'END'
-import subprocess, sys
-with subprocess.Popen(sys.argv[2:], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as first:
-    first.stdout.readline()
-    first.kill()
-open(sys.argv[1], "w").close()
-second = subprocess.run(sys.argv[2:], capture_output=True)
-sys.stdout.buffer.write(second.stdout)
-sys.stderr.buffer.write(second.stderr)
-sys.exit(second.returncode)
-END
-
 for job in ./count ./steps 'mpirun -n 1 ./count'; do
     new_run "a new reader gets all lines, and one that appends gets the new ones"
     leg 'cairn $job | tee log'
@@ -97,17 +85,15 @@ for job in ./count ./steps 'mpirun -n 1 ./count'; do
     expect_quiet log
     leg 'cairn $job | gzip >out.gz'
     expect_quiet out.gz
-    leg 'all=$(cairn $job); echo "$all" >all'
-    expect_quiet all
     last_leg 'cairn $job | wc -l'
     [ "$(<"$out")" = "$printed" ] || fail "$what: wc counts $(<"$out") of $printed lines"
 
-    new_run "a caller that has killed the command gets all lines from the next one"
-    touch "$room/state/$((printed += 1))"
-    begin_line "python3 $room/retry.py $room/state/end cairn \$job >all"
-    finish
-    expect_code 0 "$what"
-    expect_quiet all
+    new_run "a reader that stores the lines by itself gets none of them twice"
+    leg "cairn \$job | $loop"
+    touch "$room/state/end" # a start that is not refused must not wait
+    refused "cairn \$job | $loop"
+    last_leg "cairn --new-lines \$job | $loop"
+    expect_quiet log
 
     new_run "head ends the run, so even a log that has the first line gets it again"
     begin_line 'cairn $job | head -n 1 >log'
@@ -134,10 +120,23 @@ expect_no_text "$work/log" "$note" "$what"
 last_leg 'script -qec "cairn $job" log'
 expect_count "$work/log" "$note" 2
 
-new_run "a log that the line has inherited is not taken for the reader's file"
+new_run "on a terminal the user is asked"
+leg "cairn \$job | $loop"
+touch "$room/state/end"
+echo "cairn $job | $loop" >"$work/line"
+refused 'echo | script -qec "bash -o pipefail line" /dev/null >&2'
+last_leg 'echo n | script -qec "bash -o pipefail line" /dev/null'
+expect_text "$out" 'Give it only the new lines' "$what"
+expect_numbered_lines log
+
+new_run "a log that the line has inherited counts only if the line has no result of its own"
 leg 'cairn $job >>log'
+leg 'exec >>log; cairn $job | cat'
+expect_quiet log
+leg 'exec >>outer; echo other; SLURM_JOB_ID=1 cairn $job | tee all'
+expect_quiet all
 leg 'exec >>log; cairn $job | wc -l'
-[ "$(tail -n 1 "$work/log")" = 2 ] || show=$work/log fail "$what: wc has not got both lines"
+[ "$(tail -n 1 "$work/log")" = 4 ] || show=$work/log fail "$what: wc has not got all lines"
 
 new_run "a file stays exact if a pipe has had all lines in between"
 leg 'cairn $job >>log'
@@ -172,24 +171,28 @@ else:
     server.listen()
     theirs.connect(sys.argv[1])
     ours = server.accept()[0]
+reader = subprocess.Popen("cat", stdin=ours)
+ours.close()
 command = subprocess.Popen(sys.argv[2:], stdout=theirs)
 theirs.close()
-sys.stdout.write(ours.makefile().read())
+reader.wait()
 sys.exit(command.wait())
 END
 
 new_run "where it cannot be told, the user must choose"
 leg 'cairn $job | gzip >out.gz'
-leg "python3 $room/sockets.py pair cairn \$job >all"
-expect_quiet all
-touch "$room/state/end" # a start that is not refused must not wait
+touch "$room/state/end"
+refused 'all=$(cairn $job)'
+refused 'cairn $job | cat | python3 -c "import sys; sys.stdin.read()"'
+refused 'echo "line 1" >rest; cairn $job | tee -a rest | wc -l'
 refused "python3 $room/sockets.py server cairn \$job >rest"
-# Like sshd, this reader hides its descriptors: 4 is PR_SET_DUMPABLE.
-hidden='import ctypes, sys; ctypes.CDLL(None).prctl(4, 0, 0, 0, 0); sys.stdout.write(sys.stdin.read())'
-refused "cairn \$job | python3 -c '$hidden' >rest"
+cp "$(command -v cat)" "$work" && chmod 111 "$work/cat" # like sshd, it then hides its descriptors
+refused 'cairn $job | ./cat >rest'
 refused 'cairn $job | gzip >>out.gz'
 rm "$room/state/end"
-leg "cairn --all-lines \$job | python3 -c '$hidden' >all"
+leg 'all=$(cairn --all-lines $job); echo "$all" >all'
+expect_quiet all
+leg "python3 $room/sockets.py pair cairn \$job >all"
 expect_quiet all
 if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/dev/null; then
     leg "unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal &&
@@ -214,7 +217,9 @@ sed -i 's/echo "line $n"/& | tee \/dev\/fd\/3/' "$work/count"
 leg 'cairn $job 3> >(cat >all)'
 leg 'cairn $job 3> >(cat >all)'
 expect_no_text "$err" warning "$what"
-last_leg 'cairn $job 3> >(cat >>all)' 88
+last_leg 'cairn $job 3> >(cat >>all)' 66
+expect_text "$err" 'descriptor 3 would get its first 14 bytes again.* add --all-lines' "$what"
+last_leg 'SLURM_JOB_ID=1 cairn $job 3> >(cat >>all)' 88
 expect_text "$err" 'NOT EXACT: descriptor 3 has got its first 14 bytes again' "$what"
 
 for host in "$HOSTNAME" lost; do

@@ -7,8 +7,8 @@
 #include "command/cli/run/task.h"
 #include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
-#include "command/cli/runs/question.h"
 #include "command/start/facts.h"
+#include "command/start/question.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/lock.h"
 #include "command/supervisor/output/file.h"
@@ -244,6 +244,19 @@ static void replace_run(runs_choice *c, const occupant *o)
     }
 }
 
+/* RUNS_ALIKE: the user resumes the run. RUNS_OTHER: a new one begins, which needs `offers_new`. */
+static cairn_likeness ask(const occupant *o, bool offers_new)
+{
+    const int answer = cairn_start_ask(
+        "cairn: the stopped run in %s differs from this command in %s.\ncairn: %s ", o->dir, o->difference.text,
+        offers_new ? "Resume it, start a new run beside it, or quit? [r/n/Q]" : "Resume it, or quit? [r/Q]");
+
+    if (answer == 'r') {
+        return RUNS_ALIKE;
+    }
+    return answer == 'n' && offers_new ? RUNS_OTHER : RUNS_DOUBTFUL;
+}
+
 /* Carries out the choice for the DIR of `o`. */
 static int follow(runs_choice *c, const occupant *o)
 {
@@ -262,7 +275,7 @@ static int follow(runs_choice *c, const occupant *o)
         return RUN_CONTINUE;
     case CAIRN_DIR_ASK:
         unlock(c);
-        c->answer = runs_ask(o->dir, o->difference.text, !wish.is_given);
+        c->answer = ask(o, !wish.is_given);
         return c->answer == RUNS_DOUBTFUL ? refuse(o) : TRY_AGAIN;
     case CAIRN_DIR_LEAVE:
         if (!o->run.is_running) {

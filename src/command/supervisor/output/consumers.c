@@ -6,6 +6,8 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/child.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/socket_diag.h"
@@ -28,12 +30,26 @@
 #define PAUSE_SECONDS  0.01
 #define JOURNAL_SOCKET "/run/systemd/journal"
 
+/* The standard filters. The first kind gives for two inputs in turn what it gives for both at once. The
+ * second needs all lines for its result, or shows them to a person. */
+#define LINE_FILTERS                                                                                                   \
+    CAIRN_ARGV("cat", "tee", "grep", "rg", "sed", "cut", "tr", "ts", "pv", "dd", "gzip", "pigz", "bzip2", "xz",        \
+               "zstd", "lz4")
+#define WHOLE_FILTERS                                                                                                  \
+    CAIRN_ARGV("sort", "uniq", "wc", "head", "tail", "tac", "nl", "column", "cmp", "diff", "cksum", "md5sum",          \
+               "sha1sum", "sha256sum", "sha512sum", "less", "more", "ninja")
+
 /* One pass over the processes. */
 typedef struct survey {
     const cairn_pack *lines;
     double since;
-    cairn_consumers found;
+    bool counts_inherited;
+
     bool is_busy; /* a reader is running, so it may still be starting */
+    bool has_unknown;
+    bool needs_all;      /* a command is of the second kind, or writes a file from its beginning */
+    bool has_lines;      /* a command continues a file that has the given lines near its end */
+    bool has_other_text; /* a command appends to a file that has only something else there */
     uint64_t pipes[PIPES_MAX];
     size_t pipe_count;
 } survey;
@@ -109,21 +125,22 @@ static bool has_in_order(const char *text, size_t bytes, const cairn_pack *wante
     return wanted->bytes > 0;
 }
 
-static void examine_appended(survey *s, const char *path, const struct stat *about)
+static void examine_file(survey *s, const char *path, const struct stat *about, bool is_appended)
 {
     const uint64_t size = (uint64_t)about->st_size;
     const bool is_recent = (double)about->st_mtim.tv_sec + ((double)about->st_mtim.tv_nsec / 1e9) >= s->since;
     const size_t bytes = size < SEARCHED_BYTES ? (size_t)size : SEARCHED_BYTES;
-    char *const text = malloc(bytes);
+    char *const text = malloc(bytes + 1);
     int file = open(path, O_RDONLY | O_CLOEXEC);
     const bool is_read = text != NULL && cairn_pread_all(file, text, bytes, size - bytes) == (ssize_t)bytes;
+    const bool is_empty = size == 0 || (is_read && cairn_neighbours_are_notices(text, bytes)); /* after `2>&1` */
 
     if (is_read && is_recent && has_in_order(text, bytes, s->lines)) {
-        s->found.has_lines = true;
-    } else if (is_read && cairn_neighbours_are_notices(text, bytes)) { /* those of this start, after `2>&1` */
-        s->found.has_renewed_file = true;
+        s->has_lines = true;
+    } else if (is_appended && !is_empty) {
+        s->has_other_text = true;
     } else {
-        s->found.has_other_text = true;
+        s->needs_all = true;
     }
     cairn_close(&file);
     free(text);
@@ -138,61 +155,101 @@ static void add_pipe(survey *s, uint64_t pipe)
     }
     if (s->pipe_count < CAIRN_COUNT_OF(s->pipes)) {
         s->pipes[s->pipe_count++] = pipe;
+    } else {
+        s->has_unknown = true;
     }
 }
 
-/* What a command has inherited is no part of the line. Under nohup, for example, `| wc -l` appends to
- * a log, and needs all lines nevertheless. */
+/* The shell may have closed it since, or may have become this command. */
+static bool has_inherited(pid_t pid, int fd, uint64_t name)
+{
+    do {
+        pid = cairn_proc_parent(pid);
+    } while (pid > 0 && name_of(pid, fd) != name);
+    return pid > 0 || name_of(getpid(), fd) == name;
+}
+
 static void examine_outputs(survey *s, pid_t pid)
 {
-    const pid_t parent = cairn_proc_parent(pid);
     char path[CAIRN_PATH_BYTES];
     struct stat about;
 
     CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
         const int fd = (int)cairn_leading_i64(entry.name, -1);
         const uint64_t name = name_of(pid, fd);
+        const bool counts = (s->counts_inherited && fd == STDOUT_FILENO) || !has_inherited(pid, fd, name);
 
-        if (fd == STDERR_FILENO || !is_open_for(pid, fd, S_IWUSR) || name == name_of(parent, fd) ||
+        if (fd == STDIN_FILENO || fd == STDERR_FILENO || !counts || !is_open_for(pid, fd, S_IWUSR) ||
             stat(cairn_proc_path(path, pid, "fd/%d", fd), &about) != 0) {
             continue;
         }
         if (S_ISFIFO(about.st_mode)) {
             add_pipe(s, name);
-        } else if (S_ISREG(about.st_mode) && about.st_size > 0 && appends(pid, fd)) {
-            examine_appended(s, path, &about);
         } else if (S_ISREG(about.st_mode)) {
-            s->found.has_renewed_file = true;
+            examine_file(s, path, &about, appends(pid, fd));
+        } else if (S_ISSOCK(about.st_mode)) {
+            s->has_unknown = true;
         }
     }
 }
 
 /* ---------------------------------------------------------------- the readers */
 
-/* A caller that reads the output itself, as for `$(...)`, has its files for other purposes. */
+static bool is_among(const char *name, const char *const *names)
+{
+    while (*names != NULL && strcmp(*names, name) != 0) {
+        names++;
+    }
+    return *names != NULL;
+}
+
+/* It is named as by ps, since many commands may be one executable. A caller that reads the output
+ * itself, as ninja does, has its files for other purposes. */
 static void examine_reader(survey *s, pid_t pid)
 {
+    char path[CAIRN_PATH_BYTES];
+    char name[32] = "";
     cairn_proc_stat state;
 
-    s->found.is_seen = true;
     if (cairn_proc_read_stat(pid, pid, &state) != CAIRN_OK || state.state == 'R' || state.state == 'D') {
         s->is_busy = true;
+    }
+    (void)cairn_file_read_line(cairn_proc_path(path, pid, "comm"), name, sizeof name);
+    if (is_among(name, WHOLE_FILTERS)) {
+        s->needs_all = true;
+    } else if (!is_among(name, LINE_FILTERS)) {
+        s->has_unknown = true;
     }
     if (!cairn_neighbours_is_self_or_ancestor(pid)) {
         examine_outputs(s, pid);
     }
 }
 
+static void follow_pipes(survey *s)
+{
+    for (size_t i = 0; i < s->pipe_count; i++) {
+        bool is_seen = false;
+
+        CAIRN_PROC_EACH(pid) {
+            if (pid != getpid() && reads(pid, s->pipes[i])) {
+                examine_reader(s, pid);
+                is_seen = true;
+            }
+        }
+        s->has_unknown = s->has_unknown || !is_seen;
+    }
+}
+
+/* An output that the pipeline has inherited, such as the log of a batch job, counts only if the
+ * pipeline has no result of its own. So it does for `| grep`, but not for `| tee log` or `| wc -l`. */
 static survey take_survey(uint64_t pipe, const cairn_pack *lines, double since)
 {
     survey s = {.lines = lines, .since = since, .pipes = {pipe}, .pipe_count = 1};
 
-    for (size_t i = 0; i < s.pipe_count; i++) {
-        CAIRN_PROC_EACH(pid) {
-            if (pid != getpid() && reads(pid, s.pipes[i])) {
-                examine_reader(&s, pid);
-            }
-        }
+    follow_pipes(&s);
+    if (!s.needs_all && !s.has_lines && !s.has_other_text && !s.has_unknown) {
+        s.counts_inherited = true;
+        follow_pipes(&s);
     }
     return s;
 }
@@ -235,14 +292,16 @@ static uint64_t name_of_reading_end(int fd)
     return S_ISSOCK(about.st_mode) ? name_of_peer(about.st_ino) : name_of(getpid(), fd);
 }
 
-cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double since)
+static survey await_survey(int fd, const cairn_pack *lines, double since)
 {
     struct sockaddr_un server = {0};
     socklen_t bytes = sizeof server - 1;
 
     /* What a server does with the lines cannot be told from its files. */
     if (getpeername(fd, (struct sockaddr *)&server, &bytes) == 0 && bytes > sizeof server.sun_family) {
-        return (cairn_consumers){.is_journal = cairn_starts_with(server.sun_path, JOURNAL_SOCKET)};
+        const bool is_journal = cairn_starts_with(server.sun_path, JOURNAL_SOCKET);
+
+        return (survey){.has_lines = is_journal, .has_unknown = !is_journal};
     }
     const uint64_t pipe = name_of_reading_end(fd);
     const double deadline = cairn_attended() + START_SECONDS;
@@ -255,7 +314,25 @@ cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double sin
         cairn_sleep(PAUSE_SECONDS);
         s = take_survey(pipe, lines, since);
     }
-    return s.found;
+    return s;
+}
+
+cairn_earlier_lines cairn_consumers_find(int fd, const cairn_pack *lines, double since)
+{
+    const survey s = await_survey(fd, lines, since);
+
+    CAIRN_DEBUG(DEBUG_LAUNCH,
+                "the readers of descriptor %d: unknown %d, needing all lines %d, with them %d, with other text %d", fd,
+                s.has_unknown, s.needs_all, s.has_lines, s.has_other_text);
+    if (s.has_unknown || s.has_other_text || (s.has_lines && s.needs_all)) {
+        return CAIRN_LINES_IN_DOUBT;
+    }
+    return s.has_lines ? CAIRN_LINES_KEPT : CAIRN_LINES_MISSING;
+}
+
+bool cairn_consumers_are_known(int fd)
+{
+    return !cairn_output_fd_is_pipe(fd) || !await_survey(fd, &(cairn_pack){0}, 0).has_unknown;
 }
 
 /* ---------------------------------------------------------------- the writers of a file */
@@ -293,7 +370,7 @@ cairn_file_writers cairn_consumers_find_writers(int pipe, const char *path)
                 continue;
             }
             /* Under `2>>FILE`, a pager has the file as its standard error. */
-            if (fd != STDERR_FILENO && reads_any(pid, &s)) {
+            if (fd != STDERR_FILENO && appends(pid, fd) && reads_any(pid, &s)) {
                 return CAIRN_WRITERS_READ_PIPE;
             }
             is_seen = true;

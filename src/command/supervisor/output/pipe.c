@@ -1,10 +1,10 @@
 #include "command/supervisor/output/pipe.h"
 
+#include "command/start/question.h"
 #include "command/supervisor/output/consumers.h"
 #include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/rewind.h"
 #include "foundation/base/fail.h"
-#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
@@ -14,8 +14,7 @@
 #include <unistd.h>
 
 #define SAMPLE_BYTES 4096 /* of the last lines that were shown, by which a file is recognised */
-
-typedef enum earlier_lines { ARE_THERE, ARE_MISSING, ARE_IN_DOUBT } earlier_lines;
+#define DOUBT        "%s goes to a pipe, and Cairn cannot tell whether its reader has kept the earlier lines."
 
 /* Leaves `sample` empty if the rank's file has lost those lines. */
 static void read_last_lines(cairn_destination *d, cairn_pack *sample)
@@ -51,30 +50,33 @@ static double time_of_start(const cairn_destination *d)
     return (double)about.stx_btime.tv_sec + ((double)about.stx_btime.tv_nsec / 1e9);
 }
 
-static earlier_lines look_for_earlier_lines(cairn_destination *d)
+static cairn_earlier_lines ask_user(const cairn_destination *d)
+{
+    const int answer = cairn_start_ask("cairn: " DOUBT "\ncairn: Give it only the new lines (--new-lines), all lines "
+                                       "(--all-lines), or quit? [n/a/Q] ",
+                                       d->name);
+
+    if (answer == 'n') {
+        return CAIRN_LINES_KEPT;
+    }
+    return answer == 'a' ? CAIRN_LINES_MISSING : CAIRN_LINES_IN_DOUBT;
+}
+
+static cairn_earlier_lines look_for_earlier_lines(cairn_destination *d)
 {
     cairn_pack sample = {0};
 
     if (isatty(d->fd)) {
-        return ARE_IN_DOUBT; /* a person has read them, but `script` may have begun its log anew */
+        return CAIRN_LINES_IN_DOUBT; /* a person has read them, but `script` may have begun its log anew */
     }
     read_last_lines(d, &sample);
-    const cairn_consumers found = cairn_consumers_find(d->fd, &sample, time_of_start(d));
+    const cairn_earlier_lines found = cairn_consumers_find(d->fd, &sample, time_of_start(d));
 
     free(sample.data);
-    CAIRN_DEBUG(DEBUG_LAUNCH, "the readers of %s: seen %d, journal %d; files with its lines %d, other text %d, new %d",
-                d->name, found.is_seen, found.is_journal, found.has_lines, found.has_other_text,
-                found.has_renewed_file);
-    if (found.is_journal) {
-        return ARE_THERE;
+    if (found == CAIRN_LINES_IN_DOUBT && !d->is_forced) {
+        return ask_user(d);
     }
-    if (found.has_renewed_file) {
-        return found.has_lines ? ARE_IN_DOUBT : ARE_MISSING;
-    }
-    if (!found.is_seen || found.has_other_text) {
-        return ARE_IN_DOUBT;
-    }
-    return found.has_lines ? ARE_THERE : ARE_MISSING;
+    return found;
 }
 
 /* RUNDIR_SHOWN follows each write to a pipe, and is synced only at the end. */
@@ -104,31 +106,29 @@ cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_
     /* After a failure with nothing to resume, the next attempt shows all its lines anyway. */
     const bool has_earlier =
         (d->was_stale || !cairn_destination_is_unused(d)) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
-    earlier_lines lines = ARE_THERE;
+    cairn_earlier_lines lines = CAIRN_LINES_KEPT;
 
     if (has_earlier && pipe != record.pipe && wish == CAIRN_PIPE_AGAIN) {
-        lines = ARE_MISSING;
+        lines = CAIRN_LINES_MISSING;
     } else if (has_earlier && pipe != record.pipe && wish == CAIRN_PIPE_ALL_LINES) {
         lines = look_for_earlier_lines(d);
     }
-    if (lines == ARE_IN_DOUBT && !isatty(d->fd) && !d->is_forced && !cairn_scheduler_has_job()) {
+    if (lines == CAIRN_LINES_IN_DOUBT && !isatty(d->fd) && !d->is_forced && !cairn_scheduler_has_job()) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s goes to a pipe, and Cairn cannot tell whether its reader has kept the earlier lines. Add "
-                          "--new-lines if it has, or --all-lines to print them again",
-                          d->name);
+                          DOUBT " Add --new-lines if it has, or --all-lines to print them again", d->name);
     }
     const cairn_status status =
-        lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
+        lines == CAIRN_LINES_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
 
-    if (status == CAIRN_OK && may_repeat && has_earlier && lines == ARE_THERE && !isatty(d->fd)) {
+    if (status == CAIRN_OK && may_repeat && has_earlier && lines == CAIRN_LINES_KEPT && !isatty(d->fd)) {
         if (d->was_stale) {
             cairn_destination_record_inexact(d, "may have lines twice that it got while DIR could not be written");
         } else if (record.pipe != 0) {
             cairn_destination_record_inexact(d, "may have lines twice that it got just before Cairn itself was killed");
         }
     }
-    d->may_lack_earlier = lines == ARE_IN_DOUBT;
-    d->repeats_earlier = lines == ARE_MISSING && wish != CAIRN_PIPE_AGAIN;
+    d->may_lack_earlier = lines == CAIRN_LINES_IN_DOUBT;
+    d->repeats_earlier = lines == CAIRN_LINES_MISSING && wish != CAIRN_PIPE_AGAIN;
     if (status == CAIRN_OK) {
         cairn_output_file_note_pipe(path, d->may_lack_earlier ? 0 : pipe);
     }

@@ -2,9 +2,9 @@
  * the pipe leads. They are if it is the same pipe as before, if it goes to systemd's journal, or if
  * a command appends to a file that has them, as `tee -a` does.
  *
- * Where that cannot be told, as when the reader is outside a container, the start is refused. A batch
- * job would lose its allocation, so it gets only the new lines, and is not exact. Another terminal
- * than before gets the new lines and a note. */
+ * That cannot be told of an unknown reader (consumers.h), so the user is asked, or else the start is
+ * refused. A batch job would lose its allocation, so it gets only the new lines, and is not exact.
+ * Another terminal than before gets the new lines and a note. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 #define CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 

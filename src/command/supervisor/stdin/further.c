@@ -12,6 +12,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/spool.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -94,11 +95,29 @@ static cairn_status begin_source(further_pipe *p, cairn_error *error)
     return status;
 }
 
-static bool may_have_kept(int fd)
+/* The reader gets all bytes again, which does harm if it has kept them. A batch job is not refused, as
+ * for its standard output (output/pipe.h). */
+static cairn_status check_reader(const further_pipe *p, const cairn_run_options *options, cairn_error *error)
 {
-    const cairn_consumers found = cairn_consumers_find(fd, &(cairn_pack){0}, 0);
+    const uint64_t bytes = p->stream.feed.copy.bytes;
+    const cairn_inexact finding = cairn_console_finding(p->stream.console, NULL, NULL);
 
-    return !found.is_seen || found.has_other_text;
+    if (bytes == 0 || options->force || options->all_lines ||
+        cairn_consumers_find(p->given->fd, &(cairn_pack){0}, 0) == CAIRN_LINES_MISSING) {
+        return CAIRN_OK;
+    }
+    if (!cairn_scheduler_has_job()) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "descriptor %d would get its first %" PRIu64
+                          " bytes again, and Cairn cannot tell whether its "
+                          "reader has kept them. Remove what it has kept, and add --all-lines",
+                          p->given->number, bytes);
+    }
+    cairn_inexact_record(&finding,
+                         "descriptor %d has got its first %" PRIu64 " bytes again after a resume, and its reader "
+                         "may have kept them, as with >>",
+                         p->given->number, bytes);
+    return CAIRN_OK;
 }
 
 /* The reader is a new one, which has probably begun its own output anew. A run without a snapshot
@@ -130,13 +149,8 @@ static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_erro
         cairn_console_print(p->stream.console, CAIRN_WARNING,
                             "descriptor %d gets its output without the first %" PRId64 " bytes", p->given->number,
                             dropped);
-    } else if (feed->copy.bytes > 0 && !run->options->force && may_have_kept(p->given->fd)) {
-        const cairn_inexact finding = cairn_console_finding(p->stream.console, NULL, NULL);
-
-        cairn_inexact_record(&finding,
-                             "descriptor %d has got its first %" PRIu64 " bytes again after a resume, and its reader "
-                             "may have kept them, as with >>",
-                             p->given->number, feed->copy.bytes);
+    } else if (status == CAIRN_OK) {
+        status = check_reader(p, run->options, error);
     }
     watch(p->stream.pipe, EPOLLOUT);
     return status;

@@ -78,6 +78,8 @@ class Case:
         command = f"{prefix}{before}{directory}/{program}"
         if self.recipe:
             return self.recipe.format(command)
+        if "$(" in self.output:  # Cairn cannot tell what a shell has kept.
+            command = command.replace("cairn ", "cairn --all-lines ", 1)
         return self.output.format(self.input.format(f"{command} result"))
 
     def start(self, prefix, directory=".", **variables):
