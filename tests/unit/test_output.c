@@ -195,7 +195,7 @@ static const char *last_words(void)
 {
     show_rest(CAIRN_OUTPUT_PAUSED);
     show_rest(CAIRN_OUTPUT_ENDED);
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, false, NULL), CAIRN_OK);
+    cairn_output_check_end(output, false);
     return take(console.err);
 }
 

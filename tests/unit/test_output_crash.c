@@ -249,7 +249,7 @@ static bool supervise(int start, int calls)
         let_twin_print(lives ? round + 1 : 0);
     }
     if (lives && !is_step) {
-        (void)cairn_output_check_end(output, true, &(cairn_error){0});
+        cairn_output_check_end(output, true);
     }
     lives = lives && cairn_output_sync(output, &console, NULL) == CAIRN_OK && calls_left >= 0;
     cairn_output_close(output);

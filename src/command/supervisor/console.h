@@ -40,6 +40,7 @@ typedef struct cairn_console {
     bool has_advised_start_over;     /* in a message of its own */
     bool has_shown_finding;          /* one that DIR could not take (rundir/inexact.h) */
     bool has_earlier_finding;        /* DIR had one when this supervisor began the run or resumed it */
+    bool was_started_twice;          /* and that has caused a finding (output/emptied.h) */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
     cairn_messages *messages; /* if `err` is a file that the program has got; or NULL */

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/input_files/review.h"
 #include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/output/emptied.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
@@ -221,6 +222,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
     cairn_status status;
 
     while ((status = try_lock(lock, options, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+        lock->was_held = true;
         other = read_holder(path);
         const bool is_orphaned = cairn_dir_lock_is_orphaned(&other.process);
         const double now = cairn_monotonic();
@@ -287,9 +289,14 @@ static void end_at_once(void *context)
 cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
                                  cairn_console *console, cairn_error *error)
 {
-    cairn_status status = cairn_rundir_path(lock->path, options->dir, RUNDIR_LOCK, error);
+    if (cairn_rundir_path(lock->path, options->dir, RUNDIR_LOCK, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_status status = await_lock(lock, lock->path, options, identity, console, error);
 
-    status = status == CAIRN_OK ? await_lock(lock, lock->path, options, identity, console, error) : status;
+    if (lock->was_held && !options->kind.is_step) {
+        cairn_emptied_mark(options->dir, status != CAIRN_OK);
+    }
     if (status != CAIRN_OK) {
         return status;
     }

@@ -19,6 +19,7 @@ typedef struct cairn_dir_lock {
     cairn_lock *lease;
     int messages;               /* the descriptor on which its loss is reported */
     bool has_checked_heartbeat; /* of a holder without a lease */
+    bool was_held;              /* when this supervisor came */
     char previous_holder[400];  /* "": unknown */
 } cairn_dir_lock;
 

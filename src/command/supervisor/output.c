@@ -365,22 +365,17 @@ void cairn_output_record_differences(cairn_job_output *output)
     cairn_step_logs_report(&output->steps, output->console, false);
 }
 
-cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error)
+void cairn_output_check_end(cairn_job_output *output, bool has_failed)
 {
     /* The report of a step's failure is yet to come, and would be missing from a corrected file. */
     const bool may_correct = !has_failed || output->slots[1].stream != NULL;
-    cairn_status status = CAIRN_OK;
 
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        if (slot->stream != NULL && cairn_output_slot_report(slot, has_failed, may_correct, error) != CAIRN_OK) {
-            status = CAIRN_E_MISMATCH;
+        if (slot->stream != NULL) {
+            cairn_output_slot_report(slot, has_failed, may_correct);
         }
     }
     cairn_step_logs_report(&output->steps, output->console, has_failed);
-    if (status != CAIRN_OK && has_failed) {
-        cairn_console_print(output->console, CAIRN_WARNING, "%s", error->text);
-    }
-    return has_failed ? CAIRN_OK : status;
 }
 
 /* The reader of a pipe has been told that all output is in DIR, even if a file has caught up. */

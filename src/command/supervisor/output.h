@@ -11,6 +11,7 @@
  *   output/offer.c        gives it that file again in a later launch
  *   output/messages.c     keeps Cairn's messages from harming that file
  *   output/rewind.c       completes and corrects a regular file
+ *   output/emptied.c      repairs one that a second start has emptied
  *   output/pipe.c         decides whether a pipe gets the earlier lines again
  *   output/consumers.c    finds where a pipe leads
  *   output/exact.c        joins the ranks' files of a step
@@ -90,9 +91,8 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
 void cairn_output_correct_steps(cairn_job_output *output);
 /* For a script whose command returns before the run ends: records what is not exact by now. */
 void cairn_output_record_differences(cairn_job_output *output);
-/* After the run has ended, records it if what was shown is not the exact output (rundir/inexact.h).
- * CAIRN_E_MISMATCH: something else has destroyed the only copy, and the program has not failed. */
-cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error);
+/* After the run has ended, records it if what was shown is not the exact output (rundir/inexact.h). */
+void cairn_output_check_end(cairn_job_output *output, bool has_failed);
 /* Call it after cairn_output_sync. It makes the copy in DIR durable, unless the run is about to
  * finish for good and a file has the exact output. */
 cairn_status cairn_output_sync_copies(cairn_job_output *output, bool is_for_good, cairn_error *error);

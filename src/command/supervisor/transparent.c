@@ -264,15 +264,8 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
         verdict.outcome = CAIRN_OUTCOME_ENDED;
         verdict.is_own = true;
     }
-    /* This counts as a failure of the program, since a resume cannot fix it. */
-    if (status == CAIRN_OK && has_ended &&
-        cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
-        if (control->console->diversion.is_on && control->console->diversion.step == 0) {
-            cairn_console_print(control->console, CAIRN_ERROR, "%s", error.text); /* a note is only logged */
-        }
-        verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
-        verdict.outcome = CAIRN_OUTCOME_ENDED;
-        verdict.is_own = true;
+    if (status == CAIRN_OK && has_ended) {
+        cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE);
     }
     (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
     const bool is_unread = status != CAIRN_OK && verdict.outcome == CAIRN_OUTCOME_STOPPED &&

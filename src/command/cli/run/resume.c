@@ -12,6 +12,7 @@
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/monitor/control.h"
 #include "command/supervisor/output/duplicate.h"
+#include "command/supervisor/output/emptied.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/record.h"
 #include "foundation/base/array.h"
@@ -24,6 +25,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
 #include "foundation/rundir/spool.h"
+#include "foundation/rundir/state.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
@@ -521,6 +523,8 @@ int cairn_cli_resume(int argc, char **argv)
     }
     if (status == RUN_CONTINUE) {
         status = run_start(&r.settings);
+    } else if (r.record != NULL && cairn_rundir_is_held(r.dir, true, NULL)) { /* as on a login node */
+        cairn_emptied_mark(r.dir, true);
     }
     cairn_strings_free(&r.settings.given);
     cairn_strings_free(&r.restored);

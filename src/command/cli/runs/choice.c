@@ -11,6 +11,7 @@
 #include "command/start/question.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/lock.h"
+#include "command/supervisor/output/emptied.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/origin.h"
@@ -218,6 +219,9 @@ static int refuse(const occupant *o)
 {
     char command[CAIRN_SHELL_COMMAND_BYTES];
 
+    if (o->run.is_running) {
+        cairn_emptied_mark(o->dir, true);
+    }
     cairn_notify(CAIRN_ERROR,
                  "the unfinished run in %s differs from this command in %s. For a new run, give another --dir; to "
                  "continue that one: %s",

@@ -335,6 +335,11 @@ bool cairn_consumers_are_known(int fd)
     return !cairn_output_fd_is_pipe(fd) || !await_survey(fd, &(cairn_pack){0}, 0).has_unknown;
 }
 
+void cairn_consumers_await_rest(int fd)
+{
+    (void)cairn_consumers_are_known(fd);
+}
+
 /* ---------------------------------------------------------------- the writers of a file */
 
 static bool reads_any(pid_t pid, const survey *s)

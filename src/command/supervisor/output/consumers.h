@@ -17,6 +17,8 @@ typedef enum cairn_earlier_lines { CAIRN_LINES_KEPT, CAIRN_LINES_MISSING, CAIRN_
 cairn_earlier_lines cairn_consumers_find(int fd, const cairn_pack *lines, double since);
 /* Whether no reader is unknown. It waits likewise. */
 bool cairn_consumers_are_known(int fd);
+/* Only waits, so that the readers have dealt with what they have got. */
+void cairn_consumers_await_rest(int fd);
 
 typedef enum cairn_file_writers {
     CAIRN_WRITERS_APPEND,        /* so further lines can be appended */

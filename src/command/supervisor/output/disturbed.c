@@ -54,7 +54,8 @@ static bool was_step_disturbed(const char *dir, uint64_t number)
 
 bool cairn_run_was_disturbed(const cairn_console *console)
 {
-    if (console->copy.dir == NULL || console->has_earlier_finding || has_disturbance(&console->record.events)) {
+    if (console->copy.dir == NULL || console->has_earlier_finding || console->was_started_twice ||
+        has_disturbance(&console->record.events)) {
         return true;
     }
     for (uint64_t step = cairn_step_count(console->copy.dir); step > 0; step--) {

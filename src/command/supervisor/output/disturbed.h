@@ -1,6 +1,6 @@
 /* What the record of events says about failures. Cairn also rolls a job back by its own choice, to
  * give a program its own MPI. Results may differ after that too, but only a run that has had a
- * failure or a stop counts as inexact. */
+ * failure, a stop or a second start counts as inexact. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_DISTURBED_H
 #define CAIRN_SUPERVISOR_OUTPUT_DISTURBED_H
 

@@ -146,3 +146,37 @@ cairn_finding cairn_evidence_examine(const cairn_destination *d, int file, uint6
     cairn_close(&fd);
     return found;
 }
+
+/* ---------------------------------------------------------------- the copy */
+
+/* The program has written at least so many bytes. */
+static uint64_t count_written(const cairn_destination *d)
+{
+    cairn_direct_progress progress = {0};
+    int fd = open_entry(d, RUNDIR_PROGRESS);
+
+    (void)cairn_read_at(fd, &progress, sizeof progress, 0, "", NULL);
+    cairn_close(&fd);
+    return progress.to > d->direct->file.base ? progress.to - d->direct->file.base : 0;
+}
+
+bool cairn_evidence_is_silent(const cairn_destination *d)
+{
+    return count_written(d) == 0 && !d->direct->has[CAIRN_DIRECT_PATCHED];
+}
+
+/* What was lost before it was copied reads as zeros, or is missing at the end. */
+bool cairn_evidence_measure_copy(const cairn_destination *d, cairn_output_position *end)
+{
+    char chunk[COMPARED_BYTES];
+    int copy = open_entry(d, RUNDIR_RANK_OUTPUT);
+    ssize_t got = 0;
+
+    while ((got = cairn_pread_all(copy, chunk, sizeof chunk, end->bytes)) > 0 &&
+           memchr(chunk, '\0', (size_t)got) == NULL) {
+        cairn_output_advance(end, chunk, (size_t)got);
+    }
+    cairn_close(&copy);
+    return got == 0 && end->bytes >= count_written(d) && !d->direct->has[CAIRN_DIRECT_MIXED] &&
+           !d->direct->has[CAIRN_DIRECT_PATCHED];
+}

@@ -21,4 +21,10 @@ typedef struct cairn_finding {
 
 cairn_finding cairn_evidence_examine(const cairn_destination *d, int file, uint64_t end);
 
+/* Whether the program has written nothing, as far as the record of its progress tells. */
+bool cairn_evidence_is_silent(const cairn_destination *d);
+/* Advances *end over the copy. False: that may differ from what the program has written, since it is
+ * read from the file, which something may have emptied or written to meanwhile. */
+bool cairn_evidence_measure_copy(const cairn_destination *d, cairn_output_position *end);
+
 #endif

@@ -91,13 +91,13 @@ cairn_status cairn_exact_write(cairn_destination *d, const char *label, const ch
     return status == CAIRN_OK ? cairn_sync_directory(cairn_path_parent(parent, path), error) : status;
 }
 
-cairn_status cairn_exact_refill(cairn_destination *d, const char *label, cairn_error *error)
+cairn_status cairn_exact_refill(cairn_destination *d, const char *label, uint64_t offset, cairn_error *error)
 {
     joiner j = {.d = d, .label = label, .fd = d->fd, .copied = calloc(d->count, sizeof *j.copied)};
     cairn_status status = CAIRN_OK;
 
     (void)cairn_path_format(j.path, NULL, "%s", d->name);
-    if (j.copied == NULL || ftruncate(d->fd, 0) != 0 || lseek(d->fd, 0, SEEK_SET) != 0) {
+    if (j.copied == NULL || ftruncate(d->fd, (off_t)offset) != 0 || lseek(d->fd, (off_t)offset, SEEK_SET) < 0) {
         status = cairn_fail_errno(error, errno, d->name, "empty");
     } else {
         status = join(&j, error);

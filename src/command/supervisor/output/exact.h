@@ -6,7 +6,7 @@
 
 /* Replaces the file at `path` durably. `label` may be NULL. */
 cairn_status cairn_exact_write(cairn_destination *d, const char *label, const char *path, cairn_error *error);
-/* Replaces the contents of the destination's own file, which its pieces then no longer describe. */
-cairn_status cairn_exact_refill(cairn_destination *d, const char *label, cairn_error *error);
+/* Replaces the destination's own file from this offset on. Its pieces do not describe it afterwards. */
+cairn_status cairn_exact_refill(cairn_destination *d, const char *label, uint64_t offset, cairn_error *error);
 
 #endif

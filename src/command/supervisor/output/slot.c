@@ -2,6 +2,7 @@
 
 #include "command/supervisor/display/bar.h"
 #include "command/supervisor/output/consumers.h"
+#include "command/supervisor/output/emptied.h"
 #include "command/supervisor/output/exact.h"
 #include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
@@ -84,56 +85,6 @@ static void end_step(cairn_output_slot *slot, bool may_correct)
                          slot->setup.name, d->console->diversion.step, failure.text);
 }
 
-/* A second `cairn run ... >FILE` is refused, but its shell has emptied the file by then. */
-static bool has_lost_text(cairn_destination *d)
-{
-    cairn_output_piece piece;
-    int fd = d->is_file && !d->was_changed && cairn_destination_wait(d, NULL) == CAIRN_OK
-                 ? cairn_output_fd_reopen(d->fd)
-                 : -1;
-    const bool has_lost = fd >= 0 && d->pieces.count > 0 && cairn_piece_list_get(&d->pieces, 0, &piece) &&
-                          piece.text.offset != CAIRN_PIECE_IN_PIPE &&
-                          (!cairn_output_extent_is_in(&piece.text, fd) || !cairn_piece_list_fits(&d->pieces, fd));
-
-    cairn_close(&fd);
-    return has_lost;
-}
-
-/* The job has written on at its position, so the file begins with a hole, or with the message of the
- * start that has emptied it. Any other text is somebody's own, and so is a file of `>>` that was rotated. */
-static bool may_refill(const cairn_destination *d)
-{
-    static const char message[] = "cairn:";
-    char head[sizeof message] = "";
-    int fd = cairn_output_fd_reopen(d->fd);
-    const bool is_read = cairn_pread_all(fd, head, sizeof head - 1, 0) >= 0;
-    const bool has_exact_copy = !d->has_damaged_source && !cairn_destination_lacks_copy(d) &&
-                                (cairn_destination_flags(d) & CAIRN_READER_IS_MIXED) == 0;
-
-    cairn_close(&fd);
-    if (!is_read || cairn_output_fd_appends(d->fd) || !has_exact_copy) {
-        return false;
-    }
-    return head[0] == '\0' || (d->has_errors && strcmp(head, message) == 0);
-}
-
-static void refill(const cairn_output_slot *slot)
-{
-    cairn_destination *const d = cairn_stream_destination(slot->stream);
-    cairn_error failure;
-    char text[sizeof failure.text + 100];
-
-    if (cairn_exact_refill(d, slot->setup.label, &failure) != CAIRN_OK) {
-        (void)snprintf(text, sizeof text, "was emptied by something else, and cannot be written again: %s",
-                       failure.text);
-        cairn_destination_record_inexact(d, text);
-    } else if (!slot->is_quiet) {
-        cairn_console_print(slot->setup.console, CAIRN_NOTE,
-                            "something else has emptied the file of %s, which has got all lines again",
-                            slot->setup.name);
-    }
-}
-
 /* Nothing is wrong with lines that a device such as /dev/null has discarded. */
 static bool differs(const cairn_destination *d)
 {
@@ -143,10 +94,8 @@ static bool differs(const cairn_destination *d)
            ((flags & CAIRN_READER_DIFFERS_IN_PIPE) != 0 && !cairn_direct_is_device(d->fd));
 }
 
-void cairn_output_slot_record_difference(const cairn_output_slot *slot)
+static void record_difference(const cairn_destination *d)
 {
-    const cairn_destination *const d = cairn_stream_destination(slot->stream);
-
     if (differs(d)) {
         cairn_destination_record_inexact(d, DIFFERS);
     }
@@ -155,7 +104,17 @@ void cairn_output_slot_record_difference(const cairn_output_slot *slot)
     }
 }
 
-cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct, cairn_error *error)
+void cairn_output_slot_record_difference(const cairn_output_slot *slot)
+{
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+
+    record_difference(d);
+    if (cairn_emptied_needs_repair(d)) {
+        cairn_emptied_report(d);
+    }
+}
+
+void cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct)
 {
     cairn_destination *const d = cairn_stream_destination(slot->stream);
     char path[CAIRN_PATH_BYTES];
@@ -164,34 +123,31 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, 
         if (differs(d)) {
             end_step(slot, may_correct);
         }
-        return CAIRN_OK;
+        return;
     }
     if (isatty(d->fd)) {
         warn_of_earlier_lines(slot);
     }
     /* After a failure, a resume into a file may yet make it exact. */
     if (!has_failed) {
-        cairn_output_slot_record_difference(slot);
+        record_difference(d);
     }
-    if (differs(d) && has_failed) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s " DIFFERS "; the exact output is in %s",
-                            slot->setup.name, name_ranks(slot, path));
-    } else if (!differs(d) && has_lost_text(d)) {
-        if (!has_failed && may_refill(d)) {
-            refill(slot);
-            return CAIRN_OK;
+    if (differs(d)) {
+        if (has_failed) {
+            cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s " DIFFERS "; the exact output is in %s",
+                                slot->setup.name, name_ranks(slot, path));
         }
-        if (cairn_destination_lacks_copy(d) && !d->is_forced) {
-            return cairn_fail(error, CAIRN_E_MISMATCH,
-                              "%s is not exact, and its copy was dropped when the disk was nearly full: something "
-                              "else has changed the file",
-                              slot->setup.name);
+    } else if (!has_failed && cairn_emptied_needs_repair(d)) {
+        if (cairn_emptied_repair(d, slot->setup.label) && !slot->is_quiet) {
+            cairn_console_print(slot->setup.console, CAIRN_NOTE,
+                                "a second start has emptied the file of %s, which has got all lines again",
+                                slot->setup.name);
         }
+    } else if (cairn_emptied_has_lost_text(d)) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "something else has emptied or changed the file of %s; the exact output is in %s",
                             slot->setup.name, name_ranks(slot, path));
     }
-    return CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- opening */
@@ -297,6 +253,9 @@ static bool continue_left(cairn_output_slot *slot, const cairn_output_file_recor
     if (is_left) {
         (void)cairn_path_format(slot->left_path, NULL, "%s", record->path);
         slot->left_size = cairn_output_fd_size(fd);
+        /* They may be gone by the end of the run. */
+        slot->has_known_readers = cairn_consumers_are_known(own);
+        slot->is_left_to_reader = cairn_consumers_find_writers(own, record->path) == CAIRN_WRITERS_READ_PIPE;
     } else if (open_on(slot, fd) && !slot->is_errors && dup2(fd, own) >= 0) { /* as if it had been redirected */
         cairn_stream_destination(slot->stream)->fd = own;
     } else if (slot->stream != NULL) { /* Cairn's messages stay on the terminal */
@@ -376,7 +335,9 @@ static cairn_status show_all(cairn_stream *stream, cairn_output_phase phase, cai
 
     while (status == CAIRN_OK && cairn_stream_is_pending(stream, 0)) {
         status = cairn_stream_show(stream, 0, error);
-        status = status == CAIRN_OK ? cairn_destination_wait(cairn_stream_destination(stream), error) : status;
+        if (status == CAIRN_OK) {
+            status = cairn_destination_wait(cairn_stream_destination(stream), error);
+        }
     }
     return status;
 }
@@ -393,6 +354,8 @@ static void report_incomplete(const cairn_output_slot *slot, bool has_ended, con
     }
 }
 
+/* The file is the pipe's own if one of its readers appends to it. Standard filters write only the files
+ * that they have open, so with them any other new text is another process's, and the lines follow it. */
 cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended, cairn_error *error)
 {
     const bool has_damaged_source = cairn_stream_destination(slot->stream)->has_damaged_source;
@@ -400,6 +363,10 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
     char exact[CAIRN_PATH_BYTES];
     char text[2 * CAIRN_PATH_BYTES];
     cairn_error failure = {0};
+
+    if (!slot->has_known_readers) {
+        cairn_consumers_await_rest(slot->setup.fd);
+    }
     const cairn_file_writers writers = has_writer(slot->left_path)
                                            ? cairn_consumers_find_writers(slot->setup.fd, slot->left_path)
                                            : CAIRN_WRITERS_APPEND;
@@ -408,8 +375,13 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
     cairn_stream_close(slot->stream);
     slot->stream = NULL;
     slot->file = open_left(slot->left_path);
-    if (cairn_output_fd_size(slot->file) != slot->left_size || writers == CAIRN_WRITERS_READ_PIPE) {
+    if (slot->file < 0 || slot->is_left_to_reader || writers == CAIRN_WRITERS_READ_PIPE) {
         tell(slot, slot->left_path, false);
+    } else if (!slot->has_known_readers && cairn_output_fd_size(slot->file) != slot->left_size) {
+        (void)snprintf(text, sizeof text,
+                       NOT_CONTINUED ", because the pipe's reader or another process has written to it",
+                       slot->left_path, slot->setup.name);
+        report_incomplete(slot, has_ended, exact, text);
     } else if (writers == CAIRN_WRITERS_MAY_OVERWRITE) {
         (void)snprintf(text, sizeof text, NOT_CONTINUED ", because another process may be writing it", slot->left_path,
                        slot->setup.name);
@@ -425,8 +397,8 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
         report_incomplete(slot, has_ended, exact, text);
     } else {
         tell(slot, slot->left_path, true);
-        if (has_ended && cairn_output_slot_report(slot, false, false, &failure) != CAIRN_OK) {
-            cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s", failure.text);
+        if (has_ended) {
+            cairn_output_slot_report(slot, false, false);
         }
     }
     slot->left_path[0] = '\0';

@@ -16,6 +16,8 @@ typedef struct cairn_output_slot {
     cairn_stream *stream;             /* NULL: there is none to show */
     char left_path[CAIRN_PATH_BYTES]; /* the file that is brought up to date at the end, or "" */
     uint64_t left_size;               /* as it was at the start */
+    bool has_known_readers;           /* the pipe beside it had only standard filters then */
+    bool is_left_to_reader;           /* one of its readers appended to it then */
     bool is_duplicate;                /* by cairn_duplicate_prove */
     cairn_direct direct;              /* of a script */
     cairn_messages messages;          /* in the file that it writes itself */
@@ -34,8 +36,8 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
 
 /* At the end of the run: records it if the destination is not exact, or only warns if the program
  * `has_failed`. A step stores its exact output instead, for its script's supervisor, or with
- * `may_correct` for its stand-in. CAIRN_E_MISMATCH: something else has destroyed the only copy. */
-cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct, cairn_error *error);
+ * `may_correct` for its stand-in. */
+void cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct);
 /* Records only what has differed so far. */
 void cairn_output_slot_record_difference(const cairn_output_slot *slot);
 

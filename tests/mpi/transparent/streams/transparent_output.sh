@@ -125,6 +125,20 @@ for holder in '>>0' '<>88'; do
     [ "$code" -ne 0 ] || expect_file log "a file that another process appends to" zero one two
 done
 
+echo "- it is continued after another process's line, unless an unknown reader may have written that"
+for reader in 'cat:0' "awk 1:88"; do
+    stop_after_one
+    rm "$room/state/go"
+    start "resume $dir > >(${reader%:*} >rest)"
+    await_text "$err" 'The pipe gets only new lines'
+    await "the launch" has_lines "$dir/log/events.jsonl" '"launch"' 2
+    echo other >>"$work/log"
+    touch "$room/state/go"
+    finish
+    expect_code "${reader#*:}" "$reader"
+    [ "$code" -ne 0 ] || expect_file log "another process's line" zero one other two
+done
+
 echo "- an edited file is not continued unasked"
 stop_after_one
 sed -i 1d "$work/log" && give "$work/log"
@@ -232,20 +246,35 @@ await_text "$err" 'restarted from'
 stop_by USR2
 expect_text "$err" 'The pipe gets only new lines.*/output$' "a resume into a pipe"
 
-for form in './twice >result' 'mpirun -n 1 ./twice >result 2>&1'; do
-    echo "- a file that a refused second start has emptied gets its lines back: $form"
+# empty_meanwhile FIRST SECOND STATUS: a run with these words meets the shell's line SECOND.
+empty_meanwhile() {
+    echo "- cairn $1 meets $2"
     fresh
     write_program twice <<<'echo first; gate go; echo second'
-    start "--dir $dir $form"
+    start "--dir $dir $1"
     await_text "$work/result" first
-    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null
-    "${as_user[@]}" sh -c "cd $work && $cairn --dir $dir $form" 2>/dev/null </dev/null
+    await "the copy" grep -qrs first "$dir/transparent" --include=rank-000000
+    "${as_user[@]}" "cairn=$cairn" "dir=$dir" setsid --wait bash -c "$2" 2>/dev/null </dev/null
     touch "$room/state/go"
     finish
-    expect_code 0 "$form"
-    grep -av '^cairn: ' "$work/result" >"$work/stdout"
-    expect_file stdout "$form" first second
-done
+    expect_code "$3" "$1"
+}
+
+# shellcheck disable=SC2016 # for the user's shell
+{
+    again='env -u dir $cairn --dir $dir'
+    for form in './twice >result' './twice >result 2>&1' './twice >result 2>errors' \
+        'mpirun -n 1 ./twice >result 2>&1'; do
+        empty_meanwhile "$form" "$again $form" 0
+        grep -av '^cairn: ' "$work/result" >"$work/stdout"
+        expect_file stdout "$form" first second
+    done
+    empty_meanwhile './twice >>result' '$cairn --dir $dir ./twice >result' 88 # $dir is another variable
+    expect_text "$err" 'NOT EXACT: .*/result was emptied by the shell of a second start' "a file of >>"
+    empty_meanwhile './twice >result' "{ echo a longer line; $again ./twice; } >result" 88
+    empty_meanwhile './twice >result' ': >result' 0
+    cmp <(printf '\0\0\0\0\0\0second\n') "$work/result" || fail "a file that the user has emptied is changed"
+}
 
 echo "- equal lines do not hide that the file was emptied, and the large copy stays"
 fresh

@@ -86,7 +86,8 @@ emptied_meanwhile() {
     start 'cat ../data; gate end'
     await_arrival end && await "the output" cmp -s "$small/out" "$data"
     : >"$small/out" && touch "$work/end" && finish
-    expect_code 74 "$what"
+    expect_code 0 "$what"
+    expect_text "$err" 'warning: something else has emptied .* apart from the beginning that was dropped' "$what"
 }
 
 # The file gets its lines only at the end, so they are not dropped.
