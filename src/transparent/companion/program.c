@@ -3,6 +3,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/memory/available.h"
@@ -11,6 +12,7 @@
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/unfit.h"
@@ -70,9 +72,16 @@ static int before_exec(void *context)
     return cairn_journal_attach(c->journal);
 }
 
+/* An agent cannot record a finding, so it sends one as a warning with the label. */
 static void warn(void *context, const char *text)
 {
-    obstacles_warn(context, CAIRN_WARNING, text);
+    companion *const c = context;
+
+    if (cairn_take_text(&text, CAIRN_INEXACT_LABEL)) {
+        cairn_inexact_record(&(cairn_inexact){.dir = c->debugging.is_on ? NULL : c->process->dir}, "%s", text);
+    } else {
+        obstacles_warn(c, CAIRN_WARNING, text);
+    }
 }
 
 /* A relaunch may still place a spare's rank elsewhere. */

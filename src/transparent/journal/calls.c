@@ -22,6 +22,7 @@
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/memory.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -592,6 +593,7 @@ static void announce_exec(const jn_request *request, uint64_t address)
 
 /* Signal 0 asks whether a process exists. The kernel would deny that of an emulated id, so the
  * journal asks on the caller's behalf. It sends no real signal, which would have the wrong sender.
+ * Such a signal misses its process, so the run is not exact.
  * An id is *emulated* if a restored program still uses one that the kernel no longer knows. */
 static void announce_kill(jn_request *request, pid_t target, int signal)
 {
@@ -605,6 +607,13 @@ static void announce_kill(jn_request *request, pid_t target, int signal)
     if (signal == 0 && real != target) {
         (void)jn_channel_complete(&journal->channel, request->call, kill(real, 0) == 0 ? 0 : -errno);
         request->is_answered = true;
+    } else if (real != target) {
+        const cairn_inexact finding = jn_finding_of(&journal->options, NULL);
+
+        cairn_inexact_record(&finding,
+                             "a program has sent signal %d without the C library to a process id from before a resume, "
+                             "which Cairn emulates, so the signal has missed its process",
+                             signal);
     }
 }
 

@@ -37,7 +37,7 @@
  *     proc.c       the contents of /proc            owners.c    other users and groups
  *     broker.c     asks the keeper outside          members.c   ids within arguments
  *     inodes.c     the numbers of restored files    linker.c    those of loaded libraries
- *     raw.c        warns of raw system calls
+ *     raw.c        reports ids that raw calls would miss
  *
  * reads/ tells the owner which files are read, and writes/ lets writes pass the journal's filter.
  * Each has a map of its own. The assembly is in the processor's directory (foundation/arch/arch.h).

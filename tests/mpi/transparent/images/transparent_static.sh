@@ -45,19 +45,19 @@ await_text "$err" 'cannot be saved: static .* is statically linked'
 kill_program 0
 end_case
 
-what="a program with raw calls that gets an emulated id is named"
+what="a program in Go that gets an emulated id makes the run inexact"
 fresh
-cc -x c -o "$room/waiter" - <<<'const char crate[] = "rustix"; int main(void) { return 0; }' || give_up "$what"
+cc -x c -o "$room/waiter" - <<<'const char symbol[] = "runtime.goexit"; int main(void) { return 0; }' || give_up "$what"
 cp "$room/waiter" "$room/other"
 # shellcheck disable=SC2016 # for the inner shell
 script=(sh -c 'echo 1 >log; until [ -e 1 ]; do sleep 0.05; done
-    "$0/other" 1; env true $$; "$0/waiter" --pid=$$; until [ -e 2 ]; do sleep 0.05; done' "$room")
+    "$0/other" 1 case$$; env true $$; "$0/waiter" --pid=$$' "$room")
 CAIRN_PID_NAMESPACE=0 begin_transparent --interval off -- "${script[@]}"
 await_text "$work/log" 1 && take_snapshot && kill_program 0 && await_recoveries 1
-touch "$work/1"
-await_text "$err" 'waiter is given a process id from before the resume'
-touch "$work/2" && finish
-expect_count "$err" 'is given a process id' 1
+touch "$work/1" && finish
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: waiter was given a process id from before a resume' "$what"
+expect_count "$err" 'given a process id' 1
 
 what="a raw kill with signal 0 finds a process by its emulated id, until that has ended"
 fresh
@@ -65,7 +65,7 @@ cc -static -x c -o "$room/exists" - <<'END' || give_up "$what"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-int main(int argc, char **argv) { return puts(kill(atoi(argv[1]), 0) == 0 ? "alive" : "gone") < 0; }
+int main(int argc, char **argv) { return puts(kill(atoi(argv[1]), argc - 2) == 0 ? "alive" : "gone") < 0; }
 END
 # shellcheck disable=SC2016 # for the inner shell
 script=(sh -c 'sleep 1000 & echo 1 >log; until [ -e 1 ]; do sleep 0.05; done
@@ -76,6 +76,15 @@ touch "$work/1" && finish
 expect_code 0 "$what"
 expect_count "$work/before" alive 1
 expect_count "$work/after" gone 1
+
+what="any other signal misses that process, so the run is not exact"
+fresh
+script[2]=${script[2]/ >before/ hangup}
+CAIRN_PID_NAMESPACE=0 begin_transparent --interval off -- "${script[@]}"
+await_text "$work/log" 1 && take_snapshot && kill_program 0 && await_recoveries 1
+touch "$work/1" && finish
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: a program has sent signal 1 without the C library' "$what"
 
 what="a static program's SIGTERM passes the filter of its child"
 fresh

@@ -1,6 +1,9 @@
-/* Warns of a new program that is given a translated id and may bypass the wrappers.
- * restore/identity.c warns of the programs that were running already. */
+/* Go bypasses the wrappers, so a new program in Go does not find a process whose translated id it is
+ * given. That makes the run inexact. The journal sees the raw kill of any other program, and
+ * restore/identity.c examines those that were running already. */
 #include "transparent/image/agent/parts.h"
+
+#include "foundation/rundir/inexact.h"
 
 #include <link.h>
 #include <stdio.h>
@@ -9,16 +12,18 @@
 
 #define DIGITS "0123456789"
 
+/* As in `4711` or `--pid=4711`. */
 static bool has_translated_id(const char *word)
 {
-    for (const char *at = word; (at = strpbrk(at, DIGITS)) != NULL; at += strspn(at, DIGITS)) {
-        const uint64_t id = cairn_agent_number(at, 10);
+    const char *const equals = strrchr(word, '=');
+    const char *const value = equals != NULL ? equals + 1 : word;
 
-        if (id < CAIRN_ID_LIMIT && cairn_ids_real((int32_t)id) != (int32_t)id) {
-            return true;
-        }
+    if (value[0] == '\0' || value[strspn(value, DIGITS)] != '\0') {
+        return false;
     }
-    return false;
+    const uint64_t id = cairn_agent_number(value, 10);
+
+    return id < CAIRN_ID_LIMIT && cairn_ids_real((int32_t)id) != (int32_t)id;
 }
 
 static bool holds(const struct dl_phdr_info *program, const char *text)
@@ -36,16 +41,16 @@ static bool holds(const struct dl_phdr_info *program, const char *text)
 static int makes_raw_calls(struct dl_phdr_info *program, size_t bytes, void *unused)
 {
     (void)bytes, (void)unused;
-    return holds(program, "rustix") || holds(program, "runtime.goexit") ? 1 : -1;
+    return holds(program, "runtime.goexit") ? 1 : -1;
 }
 
-static void warn(void)
+static void report(void)
 {
     char text[300];
 
     (void)snprintf(text, sizeof text,
-                   "%.64s is given a process id from before the resume, which Cairn emulates. It may make system calls "
-                   "without the C library, most of which do not find that process",
+                   CAIRN_INEXACT_LABEL "%.64s was given a process id from before a resume, which Cairn emulates. It is "
+                                       "written in Go, and so does not find that process",
                    program_invocation_short_name);
     cairn_agent_defer();
     const int connection = cairn_agent_connect_for_container();
@@ -64,6 +69,6 @@ __attribute__((constructor)) static void examine_arguments(int argc, char **argv
         is_given = has_translated_id(argv[i]);
     }
     if (is_given && dl_iterate_phdr(makes_raw_calls, NULL) > 0) {
-        warn();
+        report();
     }
 }
