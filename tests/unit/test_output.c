@@ -349,6 +349,17 @@ static void a_file_that_others_append_to_is_not_shortened(void)
     expect_both_versions(append_during_stop, "same\ntook 1 s\nsame\nsame\ntook 2 s\n");
     expect_both_versions(open_for_neighbour, "same\ntook 1 s\nsame\ntook 2 s\n"); /* it has yet to write */
     cairn_close(&neighbour);
+
+    begin();
+    redirect("log", O_APPEND);
+    print(0, "took 10 s\n");
+    show();
+    neighbour = open(log_path, O_RDONLY); /* a viewer is no obstacle */
+    roll_back(0, (cairn_output_position){0});
+    print(0, "took 2 s\n");
+    CU_ASSERT(file_has("log", "took 2 s\n"));
+    cairn_close(&neighbour);
+    end();
 }
 
 static void a_log_is_known_by_the_id_in_its_name(void)

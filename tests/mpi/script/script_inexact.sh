@@ -70,7 +70,7 @@ repeat_step 2 two "$room/log" 333
 expect_exact_end
 expect_exactly "$room/log" header 'drawn 22' 'at one' 'was 22' 'at between' 'drawn 333' 'at two' 'was 333' footer
 
-begin_case_with "so does a file to which steps append, whether their lines get longer or shorter" <<'EOF'
+begin_case_with "so does a file to which steps append, if their lines get longer, or shorter beside a viewer" <<'EOF'
 echo header >>own
 mpirun -n 1 bash -c 'draw one' >>own
 mpirun -n 1 bash -c 'draw two >&2' >>own 2>&1
@@ -79,13 +79,30 @@ echo footer >>own
 EOF
 begin_logged
 repeat_step 1 one "$work/own" 333
+exec {viewer}<"$work/own"
 repeat_step 2 two "$work/own" 4
 await_text "$room/log" 'at end'
+exec {viewer}<&-
 echo another >>"$work/own"
 kill_script
 pass end
 expect_exact_end
 expect_exactly "$work/own" header 'drawn 333' 'at one' 'was 333' 'drawn 4' 'at two' 'was 4' another footer
+
+begin_case_with "but it does not get shorter while another program may append" <<'EOF'
+mpirun -n 1 bash -c 'draw one' >>own
+EOF
+attempt 22
+begin_logged
+await_text "$work/own" 'at one'
+"${as_user[@]}" sh -c 'exec 3>>own && : >held && exec sleep infinity' {leash}>&- &
+other=$!
+started+=("$other")
+await "the other program" test -e "$work/held"
+repeat_step 1 one "$work/own" 1
+finish
+expect_code 88 "$what"
+kill "$other" && wait "$other"
 
 begin_case_with "lines that another job has appended to the log stay" <<'EOF'
 mpirun -n 1 bash -c 'draw one'

@@ -1,14 +1,18 @@
 #include "foundation/os/host/appenders.h"
 
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/mount.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/os/uses/uses.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
 
@@ -106,6 +110,45 @@ bool cairn_appenders_may_collide(int fd)
     return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS || type == CAIRN_FS_CEPH;
 }
 
+/* A descriptor that shares the caller's position is the caller's own open file. */
+static bool is_other_writer(pid_t pid, const char *path, off_t position)
+{
+    char name[CAIRN_PATH_BYTES];
+
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
+        char line[64] = "";
+        const char *rest = line;
+
+        if (strcmp(use.path, path) != 0 || !cairn_use_is_open_for(&use, S_IWUSR)) {
+            continue;
+        }
+        (void)cairn_file_read_line(cairn_proc_path(name, pid, "fdinfo/%s", use.descriptors.name), line, sizeof line);
+        if (!cairn_take_text(&rest, "pos:\t") || cairn_leading_i64(rest, -1) != position) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A viewer such as `tail -f` prevents a lease too. The writers of another user's file may be hidden,
+ * and a caller at position 0 cannot be told from one that has just opened the file. */
+static bool has_only_viewers(int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+    const off_t position = lseek(fd, 0, SEEK_CUR);
+
+    if (position <= 0 || fstat(fd, &about) != 0 || about.st_uid != geteuid() || !cairn_proc_fd_path(fd, path)) {
+        return false;
+    }
+    CAIRN_PROC_EACH(pid) {
+        if (is_other_writer(pid, path, position)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool cairn_appenders_keep_out(int fd, bool has_siblings)
 {
     const cairn_excluded excluded = cairn_appenders_exclude(fd, LEASE_SECONDS);
@@ -114,6 +157,9 @@ bool cairn_appenders_keep_out(int fd, bool has_siblings)
     const bool all_lock = cairn_appenders_may_collide(fd) && !has_siblings;
 
     if (excluded == CAIRN_EXCLUDED_ALL || (excluded == CAIRN_EXCLUDED_LOCKERS && all_lock)) {
+        return true;
+    }
+    if (excluded == CAIRN_EXCLUDED_RUNS && !has_siblings && has_only_viewers(fd)) {
         return true;
     }
     cairn_appenders_admit(fd);

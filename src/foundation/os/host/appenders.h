@@ -29,7 +29,8 @@ void cairn_appenders_admit(int fd);
 
 /* Whether appends from two hosts may overwrite each other in that file. */
 bool cairn_appenders_may_collide(int fd);
-/* Excludes the others well enough to shorten a log. False: that is impossible, and nothing is held.
+/* Excludes the others well enough to shorten a log, which a process that only reads it does not
+ * prevent. False: that is impossible, and nothing is held.
  * `has_siblings`: the caller is a task of an array. */
 bool cairn_appenders_keep_out(int fd, bool has_siblings);
 
