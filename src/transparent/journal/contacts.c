@@ -14,7 +14,7 @@
  * The script also offers its own ends, so that a new step can run inside the script and needs no
  * tie (rundir/steps/offers.h).
  *
- * Each connect and accept of TCP is also announced to the journal's owner, in any run.
+ * Each connect, and each accept of TCP, is also announced to the journal's owner, in any run.
  *
  * journal->sharing is what this part knows of the others. Its `claimer.part` is this part's number,
  * which is that of the step, or JN_SCRIPT. */
@@ -421,6 +421,9 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
     if (port_of(&address) == 0) {
         if (is_of_part(request)) {
             connect_to_name(request, &address);
+        }
+        if (address.any.sa_family == AF_UNIX) {
+            announce_connect(request, &address.any, false);
         }
         return;
     }

@@ -161,7 +161,7 @@ typedef struct cairn_journal_options {
     /* In a job script: precedes the execution of a file, which the thread names by this path. It
      * may be NULL, and must not call the journal. */
     void (*before_exec)(void *context, pid_t thread, const char *path);
-    /* Precedes a connect of a TCP socket. `server` is NULL if the thread's memory cannot be read,
+    /* Precedes a connect of a TCP or Unix socket. `server` is NULL if the thread's memory cannot be read,
      * and `is_contact` says that it belongs to another part of the job script. A failure ends the
      * program before the call. It may be NULL, and must not call the journal. */
     cairn_status (*before_connect)(void *context, pid_t thread, const struct sockaddr *server, bool is_contact,

@@ -58,8 +58,30 @@ programs() {
     begin_script "--own-restart" --own-restart <<<'[ -e log ] || { call; gate 1; }; echo end >>log'
     await_gate 1 && kill_program 0
     end_case repeated 'gate 1'
+}
+
+unix_sockets() {
+    mkdir "$room/ssh-session"
+    serve "$room/ssh-session/agent.1"
+    begin_script "a helper of the session, a socket of the job, and one without a listener" <<'EOF'
+ask() { /usr/bin/python3 -S -c 'import socket, sys; socket.socket(socket.AF_UNIX).connect_ex(sys.argv[1])' "$1"; }
+"$peers" server own address &
+until [ -s address ]; do sleep 0.1; done
+ask "$server" && ask own
+kill $! && wait
+ask own
+gate 1
+echo end >>log
+EOF
+    await_gate 1 && kill_script
+    open_gates 1
+    end_case repeated 'gate 1'
 
     serve "$room/socket"
+    begin_case "a short request through a Unix socket" --script -- "$peers" caller "$server"
+    await_gate 1 && kill_program 0
+    expect_refusal 'since its start' 'gate 1'
+
     begin_case "a Unix socket" --script -- "$peers" pool "$server"
     await_gate 1
     stop_and_resume
@@ -202,6 +224,6 @@ EOF
     end_case repeated 'gate 1'
 }
 
-[ $# -gt 0 ] || set -- ranks programs needed steps own_server hosts
+[ $# -gt 0 ] || set -- ranks programs unix_sockets needed steps own_server hosts
 for section; do "$section"; done
 report

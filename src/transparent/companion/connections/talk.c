@@ -109,8 +109,9 @@ cairn_status connections_before_connect(void *context, pid_t thread, const struc
     if (server == NULL || (!is_contact && cairn_outside_has_server(thread, server, name, sizeof name))) {
         return begin_talk(c, name, error);
     }
-    /* The port of IPv6 has the same offset. */
-    members_note_call(c->process->dir, ntohs(((const struct sockaddr_in *)(const void *)server)->sin_port));
+    if (server->sa_family != AF_UNIX) { /* the port of IPv6 has the same offset */
+        members_note_call(c->process->dir, ntohs(((const struct sockaddr_in *)(const void *)server)->sin_port));
+    }
     return CAIRN_OK;
 }
 

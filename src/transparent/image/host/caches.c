@@ -2,6 +2,8 @@
 
 #include "foundation/base/array.h"
 
+#include <fnmatch.h>
+
 bool cairn_is_name_service(const char *address)
 {
     static const char *const endings[] = {"/dev/log",       "/journal/dev-log", "/journal/socket", "/nscd/socket",
@@ -14,6 +16,32 @@ bool cairn_is_name_service(const char *address)
         }
     }
     return false;
+}
+
+static bool matches_any(const char *address, const char *const *patterns)
+{
+    while (*patterns != NULL && fnmatch(*patterns, address, 0) != 0) {
+        patterns++;
+    }
+    return *patterns != NULL;
+}
+
+/* Countless helpers and few databases listen in the system's directories, and the reverse holds
+ * elsewhere. So only the few are named. */
+bool cairn_is_system_socket(const char *address)
+{
+    static const char *const places[] = {"@*",           "/run/*",     "/var/run/*", "/var/lib/*",
+                                         "/var/spool/*", "/var/opt/*", NULL};
+    static const char *const databases[] = {"*PGSQL*",  "*mysql*", "*mariadb*",   "*redis*",
+                                            "*valkey*", "*mongo*", "*memcached*", NULL};
+    static const char *const helpers[] = {"*/.X11-unix/*",  "*/.ICE-unix/*",  "*/dbus-*",        "*/ssh-*/agent.*",
+                                          "*/.ssh/agent/*", "*/S.gpg-agent*", "*/munge.socket*", "*pmix*",
+                                          "*/nvidia-mps/*", "*/tmux-*/*",     "*/vscode-*",      NULL};
+
+    if (matches_any(address, places)) {
+        return !matches_any(address, databases);
+    }
+    return matches_any(address, helpers) || cairn_is_name_service(address);
 }
 
 bool cairn_is_name_cache(const char *path)

@@ -35,8 +35,8 @@ typedef struct cairn_outside {
 } cairn_outside;
 
 void cairn_outside_set(const cairn_outside *outside);
-/* Whether a call of this IP address would reach a server outside the job, and is not exempt. It
- * then writes the server's name. Any thread may ask. */
+/* Whether a call of this IP address or whole sockaddr_un would reach a server outside the job, and
+ * is not exempt. It then writes the server's name. Any thread may ask. */
 bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity);
 /* The same for the client of the TCP socket with this inode, or for one that waits to be accepted
  * by it. It leaves `name` as it is if the kernel does not show its sockets. */

@@ -8,8 +8,10 @@
 #include <linux/sock_diag.h>
 #include <linux/unix_diag.h>
 #include <netinet/tcp.h>
+#include <sys/sysmacros.h>
 
 #define SEND_SHUTDOWN 2
+#define MINOR_BITS    20 /* of a device, as the kernel reports it */
 #define ANY_PORT      (-1)
 
 static bool take_unix(void *context, cairn_unpack in)
@@ -52,6 +54,46 @@ bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts)
 
     memset(facts, 0, offsetof(fd_unix_facts, waiting));
     return cairn_socket_diag_query(&request, sizeof request, false, take_unix, facts);
+}
+
+typedef struct listener_search {
+    uint32_t file, device;
+    uint64_t inode;
+} listener_search;
+
+/* On overlayfs and Btrfs, stat shows another device. So that only decides between equal numbers. */
+static bool take_listener(void *context, cairn_unpack in)
+{
+    listener_search *const search = context;
+    struct unix_diag_msg found;
+    const uint8_t *const bytes = cairn_unpack_bytes(&in, sizeof found);
+
+    if (bytes == NULL) {
+        return false;
+    }
+    memcpy(&found, bytes, sizeof found);
+    while (cairn_unpack_left(&in) > 0) {
+        uint16_t type = 0;
+        cairn_unpack value = cairn_socket_diag_attribute(&in, &type);
+
+        if (type == UNIX_DIAG_VFS && cairn_unpack_u32(&value) == search->file &&
+            (cairn_unpack_u32(&value) == search->device || search->inode == 0)) {
+            search->inode = found.udiag_ino;
+        }
+    }
+    return !in.bad;
+}
+
+bool cairn_diag_unix_listener(const struct stat *file, uint64_t *inode)
+{
+    const struct unix_diag_req request = {
+        .sdiag_family = AF_UNIX, .udiag_states = 1U << TCP_LISTEN, .udiag_show = UDIAG_SHOW_VFS};
+    listener_search search = {.file = (uint32_t)file->st_ino,
+                              .device = (major(file->st_dev) << MINOR_BITS) | minor(file->st_dev)};
+    const bool is_known = cairn_socket_diag_query(&request, sizeof request, true, take_listener, &search);
+
+    *inode = search.inode;
+    return is_known;
 }
 
 typedef struct inet_list {

@@ -4,6 +4,7 @@
  * whether a connection that is about to be made or accepted has its other end outside. */
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "transparent/image/descriptors/sockets/closed.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 #include "transparent/image/host/caches.h"
@@ -134,7 +135,7 @@ static bool find_route(fd_address *server, bool *is_local)
 }
 
 /* Sets the inode of the listener that gets calls of this address, or 0. False: that is unknown. */
-static bool find_listener(const fd_address *server, uint64_t *inode)
+static bool find_port_listener(const fd_address *server, uint64_t *inode)
 {
     fd_inet_facts *list = NULL;
     size_t count = 0;
@@ -150,23 +151,49 @@ static bool find_listener(const fd_address *server, uint64_t *inode)
     return is_known;
 }
 
+/* The same for any address. A path is looked up as that process would. */
+static bool find_listener(pid_t process, const fd_address *server, uint64_t *inode)
+{
+    char name[FD_ADDRESS_TEXT_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (server->any.sa_family != AF_UNIX) {
+        return find_port_listener(server, inode);
+    }
+    (void)cairn_address_text(server, name);
+    (void)cairn_proc_path(path, process, "%s/%s", name[0] == '/' ? "root" : "cwd", name);
+    *inode = 0;
+    return stat(path, &file) != 0 || !S_ISSOCK(file.st_mode) || cairn_diag_unix_listener(&file, inode);
+}
+
 /* A call without a listener fails, as when a worker waits for the job's own server. That server may
  * also end while the owner searches, so the listener must still exist afterwards. */
-static bool has_listener_outside(const fd_address *server)
+static bool has_listener_outside(pid_t process, const fd_address *server)
 {
     uint64_t inode = 0;
     uint64_t again = 0;
 
-    if (!find_listener(server, &inode)) {
+    if (!find_listener(process, server, &inode)) {
         return true;
     }
     if (inode == 0 || !outside.has_peer(outside.context, inode, NULL)) {
         return false;
     }
-    return !find_listener(server, &again) || again == inode;
+    return !find_listener(process, server, &again) || again == inode;
 }
 
-bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity)
+static bool has_unix_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity)
+{
+    fd_address server = {.bytes = sizeof server.local, .terminated = ""};
+    char text[FD_ADDRESS_TEXT_BYTES];
+
+    memcpy(&server.local, address, server.bytes);
+    (void)snprintf(name, capacity, "%s", cairn_address_text(&server, text));
+    return !cairn_is_system_socket(text) && has_listener_outside(process, &server) && !outside.is_exempt(process, 0);
+}
+
+static bool has_ip_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity)
 {
     fd_address server = {.bytes = address->sa_family == AF_INET ? sizeof server.v4 : sizeof server.v6,
                          .terminated = ""};
@@ -179,10 +206,19 @@ bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, cha
         return false;
     }
     const cairn_host_address peer = cairn_host_address_of(&server.ip);
-    const bool is_outside = is_local ? has_listener_outside(&server) : outside.has_peer(outside.context, 0, &peer.host);
+    const bool is_outside =
+        is_local ? has_listener_outside(process, &server) : outside.has_peer(outside.context, 0, &peer.host);
 
     (void)snprintf(name, capacity, "%s", cairn_address_text(&server, text));
     return is_outside && !outside.is_exempt(process, cairn_address_port(&server));
+}
+
+bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity)
+{
+    if (address->sa_family == AF_UNIX) {
+        return has_unix_server(process, address, name, capacity);
+    }
+    return has_ip_server(process, address, name, capacity);
 }
 
 /* ---------------------------------------------------------------- where an accepted one comes from */

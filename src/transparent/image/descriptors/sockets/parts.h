@@ -16,6 +16,7 @@
 #include <netinet/in.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -165,6 +166,8 @@ typedef struct fd_unix_facts {
     uint32_t waiting[4097]; /* the inodes of a listener's clients in their order; 0 if closed */
 } fd_unix_facts;
 bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts);
+/* Sets the inode of the Unix socket that listens on this file, or 0. */
+bool cairn_diag_unix_listener(const struct stat *file, uint64_t *inode);
 
 typedef struct fd_inet_facts {
     fd_address own, remote;
