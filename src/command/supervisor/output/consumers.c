@@ -31,13 +31,13 @@
 #define JOURNAL_SOCKET "/run/systemd/journal"
 
 /* The standard filters. The first kind gives for two inputs in turn what it gives for both at once. The
- * second needs all lines for its result, or shows them to a person. */
+ * second needs all lines for its result. */
 #define LINE_FILTERS                                                                                                   \
     CAIRN_ARGV("cat", "tee", "grep", "rg", "sed", "cut", "tr", "ts", "pv", "dd", "gzip", "pigz", "bzip2", "xz",        \
-               "zstd", "lz4")
+               "zstd", "lz4", "less", "more")
 #define WHOLE_FILTERS                                                                                                  \
     CAIRN_ARGV("sort", "uniq", "wc", "head", "tail", "tac", "nl", "column", "cmp", "diff", "cksum", "md5sum",          \
-               "sha1sum", "sha256sum", "sha512sum", "less", "more", "ninja")
+               "sha1sum", "sha256sum", "sha512sum", "ninja")
 
 /* One pass over the processes. */
 typedef struct survey {
