@@ -37,7 +37,7 @@
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/effort.h"
-#include "transparent/companion/inputs.h"
+#include "transparent/companion/inputs/inputs.h"
 #include "transparent/companion/outputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"

@@ -1,17 +1,20 @@
-#include "transparent/companion/relisting.h"
-
+/* Makes a repeated listing of a directory equal to the first one. It compares the present entries with
+ * the copy of the first listing, and tells the journal which to omit because they are new, and which
+ * to add because they are gone. Entries that the job itself has created or removed stay as they are,
+ * since it may choose other names this time. The manifest tells which those are. */
 #include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/input_files/listings.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/paths.h"
+#include "transparent/companion/inputs/parts.h"
 
 #include <fcntl.h>
 
-/* Who has changed a name. */
-enum { MAKER_UNKNOWN, MAKER_JOB, MAKER_OTHER };
+/* The values of `changed_by`, which caches who has created or removed each entry. */
+enum { BY_UNKNOWN, BY_JOB, BY_OTHERS };
 
-/* It is read only if a name differs for the first time. */
+/* The manifest is large, so it is read only for an entry that is not in that cache. */
 typedef struct lazy_manifest {
     cairn_input_list rows;
     bool is_read;
@@ -60,14 +63,13 @@ static bool is_of_others(const cairn_relisting *l, lazy_manifest *manifest, cons
 {
     char buffer[CAIRN_PATH_BYTES];
     const char *const name = cairn_listing_name_in(l->first->name, entry, buffer);
-    const cairn_digest key = cairn_digest_of(name, strlen(name));
-    uint32_t maker = jn_table_get(l->makers, key.high, key.low);
+    uint32_t by = names_get(l->changed_by, name);
 
-    if (maker == MAKER_UNKNOWN) {
-        maker = is_of_job(l, manifest, entry, name) ? MAKER_JOB : MAKER_OTHER;
-        (void)jn_table_set(l->makers, key.high, key.low, maker);
+    if (by == BY_UNKNOWN) {
+        by = is_of_job(l, manifest, entry, name) ? BY_JOB : BY_OTHERS;
+        names_set(l->changed_by, name, by);
     }
-    return maker == MAKER_OTHER;
+    return by == BY_OTHERS;
 }
 
 /* A name may be missing from `present` only because the rank has changed it since. */
