@@ -63,8 +63,9 @@ typedef struct stream_head {
     size_t capacity; /* of its buffer, in whole pages */
 } stream_head;
 
-/* The journal notes only so many listings. The others pass the filter, by a buffer that seems a little
- * smaller. A DIR that does not look as expected is left alone. */
+/* The journal notes only so many listings, and the others must pass the filter. That sees nothing but
+ * the arguments of the call, which the C library makes. So the mark is a buffer that seems a little
+ * smaller. A DIR that does not look as expected is left alone, and its calls are only slower. */
 static struct dirent64 *read_marked(DIR *directory)
 {
     stream_head *const head = (stream_head *)(void *)directory;

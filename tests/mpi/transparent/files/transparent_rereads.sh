@@ -423,13 +423,13 @@ echo new >"$work/early"
 kill_program 0
 expect_refusal early
 
-begin_case "links that the job has resolved are switched, but not its own, nor one from before the snapshot"
+begin_case "links that the job has resolved are switched; its own, earlier ones and those of ls -l do not count"
 mkdir "$work"/{first,second} && echo old >"$work/first/deck" && echo new >"$work/second/deck"
 links=(entered read resolved)
 for link in "${links[@]}" earlier inner; do ln -s first "$work/$link"; done
 ln -sfn inner "$work/outer"
 begin_bash 'readlink earlier; gate 1; ln -s first own; (cd own); ln -sfn second own; (cd outer); readlink -f read
-    ./resolve; cd entered; read -r line <deck; cd ..; gate 2; echo "result $line"'
+    ls -l; ./resolve; cd entered; read -r line <deck; cd ..; gate 2; echo "result $line"'
 echo 'char *realpath(const char *, char *); int main(void) { return !realpath("resolved/deck", 0); }' |
     cc -x c -o "$work/resolve" -
 pass_snapshot

@@ -200,9 +200,11 @@ void cairn_reads_opened(int directory, const char *path, bool has_passed)
     note_at(directory, path, has_passed ? CAIRN_READ_PASSED : CAIRN_READ_FULL);
 }
 
+/* `ls -l` only shows a link's text, as it shows sizes and times. No call tells it from `readlink` or
+ * `cp -a`, which pass the text on to be followed. */
 void cairn_reads_followed(int directory, const char *path)
 {
-    if (!cairn_read_is_of_software(path)) {
+    if (!cairn_read_is_of_software(path) && strcmp(program_invocation_short_name, "ls") != 0) {
         note_at(directory, path, CAIRN_READ_FOLLOWED);
     }
 }
