@@ -60,8 +60,8 @@ static void writes_and_reads_the_released_notes(void)
 {
     const cairn_digest digest = cairn_digest_of("input", 5);
     const cairn_input_note items[] = {
-        {CAIRN_NOTED_READ, {5, 7, 9, digest, false, CAIRN_FACTS_FILE}, ODD_NAME, NULL, {0}},
-        {CAIRN_NOTED_READ, {5, 7, 0, digest, false, CAIRN_FACTS_FILE}, "link", "/scratch/out/state", {0}},
+        {CAIRN_NOTED_READ, {5, 7, 9, digest, false, CAIRN_FACTS_FILE, 0}, ODD_NAME, NULL, {0}},
+        {CAIRN_NOTED_READ, {5, 7, 0, digest, false, CAIRN_FACTS_FILE, 0}, "link", "/scratch/out/state", {0}},
         {.kind = CAIRN_NOTED_WRITTEN, .name = "/scratch/out"}};
 
     begin();
@@ -298,7 +298,8 @@ static void add_random_row(unsigned *seed, uint64_t index)
         .kind = (cairn_input_kind)kinds[(size_t)rand_r(seed) % strlen(kinds)],
         .facts.size = (uint64_t)rand_r(seed) % 9,
         .name = "a/b",
-        .origin = {1 + (writer % 2), writer, writer / 3, (uint64_t)rand_r(seed) % 99, (index + 1) * 25000000000, 0, 0}};
+        .origin = {
+            1 + (writer % 2), writer, writer / 3, (uint64_t)rand_r(seed) % 99, (index + 1) * 25000000000, 0, 0, {0}}};
 
     if (index == 50) {
         row = (cairn_input_note){.kind = CAIRN_NOTED_RETIRED, .name = CAIRN_NO_NAME, .origin = row.origin};

@@ -152,6 +152,11 @@ static bool is_restored(void *context, const char *path)
     return cairn_journal_restores(c->journal, path) || cairn_inputs_is_intact(c->inputs, path);
 }
 
+static bool is_replaced(void *context, const char *path, uint64_t size, uint64_t modified_ns)
+{
+    return cairn_inputs_is_replaced(((companion *)context)->inputs, path, size, modified_ns);
+}
+
 static bool find_version(void *context, const char *path, uint64_t size, uint64_t modified_ns,
                          char copy[static CAIRN_PATH_BYTES])
 {
@@ -381,6 +386,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         options.is_exempt = native_is_session;
     }
     cairn_mapped_files_trust(is_restored, c);
+    cairn_mapped_files_doubt(is_replaced);
     cairn_mapped_files_use_kept(find_version);
     cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
     cairn_descriptors_follow_names(&(cairn_lost_names){find_lost_name, begin_filling, end_filling, c});

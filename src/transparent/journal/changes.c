@@ -308,6 +308,7 @@ static void announce_contents(const jn_request *request, const char *path, const
     const cairn_change_kind kind = (change->flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES;
 
     if ((change->flags & JN_UNTIMED) != 0) { /* the call sets only the time */
+        jn_announce_change(request, path, CAIRN_CHANGE_SETS_MODE, 0);
         return;
     }
     if (state->links > 1) {

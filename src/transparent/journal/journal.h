@@ -65,7 +65,7 @@ typedef enum cairn_change_kind {
     CAIRN_CHANGE_REMOVES,   /* it is removed, or moved away */
     CAIRN_CHANGE_LINKS,     /* it gets a further name */
     CAIRN_CHANGE_PRUNES,    /* a directory is removed if it is empty */
-    CAIRN_CHANGE_SETS_MODE, /* which may make it unreadable */
+    CAIRN_CHANGE_SETS_MODE, /* which may make it unreadable; or it sets the times */
     CAIRN_CHANGE_ALIASES,   /* the next change shows under other names too; `end` is the inode */
     CAIRN_CHANGE_MOVES_TREE /* a directory is moved from or to this path */
 } cairn_change_kind;

@@ -34,18 +34,18 @@ static const struct {
     cairn_consequence of[CAIRN_FILE_DIFFERENCES];
 } consequences[CAIRN_USES] = {
     /* clang-format off */
-    /*                                               same   grown  longer retimed changed gone  unreadable */
-    [CAIRN_USE_STANDARD]  = {"the standard input", {GO,    ASK,   ASK,   ASK,    ASK,    ASK,  ASK}},
-    [CAIRN_USE_INPUT]     = {"the input file",     {GO,    ALONE, ASK,   ASK,    ASK,    ASK,  ASK}},
-    [CAIRN_USE_TEMPORARY] = {"the input file",     {GO,    ALONE, ASK,   GO,     ASK,    GO,   GO}},
-    [CAIRN_USE_OVERTAKEN] = {"the input file",     {ALONE, ALONE, ALONE, ALONE,  ASK,    ASK,  ASK}},
-    [CAIRN_USE_ARGUMENT]  = {"the argument",       {GO,    HINT,  WARN,  WARN,   WARN,   WARN, WARN}},
-    [CAIRN_USE_OUTPUT]    = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    ASK,  GO}},
-    [CAIRN_USE_SYMLINK]   = {"the output link",    {GO,    GO,    GO,    GO,     GO,     ASK,  GO}},
-    [CAIRN_USE_DIRECTORY] = {"the output directory", {GO,  GO,    GO,    GO,     GO,     WARN, GO}},
-    [CAIRN_USE_LINKED]    = {"the output file",    {GO,    GO,    GO,    GO,     WARN,   ASK,  GO}},
-    [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    HINT,  HINT,  GO,     ASK,    GO,   GO}},
-    [CAIRN_USE_LISTED]    = {"the output file",    {GO,    GO,    GO,    GO,     GO,     WARN, GO}},
+    /*                                                 same   grown  longer retimed touched changed gone  unreadable */
+    [CAIRN_USE_STANDARD]  = {"the standard input",   {GO,    ASK,   ASK,   ASK,    GO,     ASK,    ASK,  ASK}},
+    [CAIRN_USE_INPUT]     = {"the input file",       {GO,    ALONE, ASK,   ASK,    ASK,    ASK,    ASK,  ASK}},
+    [CAIRN_USE_TEMPORARY] = {"the input file",       {GO,    ALONE, ASK,   GO,     GO,     ASK,    GO,   GO}},
+    [CAIRN_USE_OVERTAKEN] = {"the input file",       {ALONE, ALONE, ALONE, ALONE,  ALONE,  ASK,    ASK,  ASK}},
+    [CAIRN_USE_ARGUMENT]  = {"the argument",         {GO,    HINT,  WARN,  WARN,   GO,     WARN,   WARN, WARN}},
+    [CAIRN_USE_OUTPUT]    = {"the output file",      {GO,    GO,    GO,    GO,     GO,     ASK,    ASK,  GO}},
+    [CAIRN_USE_SYMLINK]   = {"the output link",      {GO,    GO,    GO,    GO,     GO,     GO,     ASK,  GO}},
+    [CAIRN_USE_DIRECTORY] = {"the output directory", {GO,    GO,    GO,    GO,     GO,     GO,     WARN, GO}},
+    [CAIRN_USE_LINKED]    = {"the output file",      {GO,    GO,    GO,    GO,     GO,     WARN,   ASK,  GO}},
+    [CAIRN_USE_CONTESTED] = {"the output file",      {GO,    HINT,  HINT,  GO,     GO,     ASK,    GO,   GO}},
+    [CAIRN_USE_LISTED]    = {"the output file",      {GO,    GO,    GO,    GO,     GO,     GO,     WARN, GO}},
     /* clang-format on */
 };
 
@@ -54,6 +54,7 @@ static const char *const phrases[CAIRN_FILE_DIFFERENCES] = {
     [CAIRN_FILE_GROWN] = "has grown",
     [CAIRN_FILE_LONGER] = "has changed",
     [CAIRN_FILE_RETIMED] = "may have changed (its time differs, and it is too large to compare)",
+    [CAIRN_FILE_TOUCHED] = "may have changed (its inode or its change time differs, and it is too large to compare)",
     [CAIRN_FILE_CHANGED] = "has changed",
     [CAIRN_FILE_GONE] = "is gone",
     [CAIRN_FILE_UNREADABLE] = "cannot be read",
@@ -218,6 +219,31 @@ static bool is_explained(const cairn_input_list *notes, const cairn_input_note *
     return cairn_manifest_has(notes, inode, CAIRN_NOTED_INODE);
 }
 
+/* Whether a file has another identity for a reason that leaves its contents alone: the run was copied,
+ * the job has set its mode or times or linked it, or others link to it, as conda does. */
+static bool has_reason_for_identity(const cairn_input_list *notes, const char *workdir, const cairn_input_note *row,
+                                    const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (!cairn_directory_id_equal(row->origin.place, cairn_directory_id_of(workdir)) ||
+        cairn_fs_invents_inodes(cairn_path_parent(parent, path))) {
+        return true;
+    }
+    return cairn_manifest_has(notes, row->target, CAIRN_NOTED_MODE) ||
+           cairn_manifest_has(notes, row->target, CAIRN_NOTED_MARK) || (stat(path, &about) == 0 && about.st_nlink > 1);
+}
+
+cairn_difference cairn_input_compare(const cairn_input_list *notes, const char *workdir, const cairn_input_note *row,
+                                     cairn_present_file *file)
+{
+    const cairn_difference found = cairn_file_compare(&row->facts, file);
+
+    return found == CAIRN_FILE_TOUCHED && has_reason_for_identity(notes, workdir, row, file->path) ? CAIRN_FILE_SAME
+                                                                                                   : found;
+}
+
 /* The gravest consequence counts, and among equal ones the later use. */
 static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use use, const cairn_input_note *row,
                   cairn_input_change *change)
@@ -235,7 +261,7 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
         cairn_sleep(LOOK_SECONDS);
         look(c, change->name);
     }
-    const cairn_difference found = cairn_file_compare(expected, &c->file);
+    const cairn_difference found = cairn_input_compare(notes, c->workdir, row, &c->file);
     cairn_consequence consequence = consequences[use].of[found];
     bool may_be_own = use == CAIRN_USE_ARGUMENT || (use == CAIRN_USE_LINKED && consequence == WARN);
 

@@ -65,6 +65,9 @@ cairn_status cairn_inputs_compare_some(const char *dir, const char *workdir, cai
                                        cairn_input_changes *changes, cairn_error *error);
 void cairn_input_changes_free(cairn_input_changes *changes);
 
+/* cairn_file_compare for a row of `notes`. A new identity is no difference if it has a harmless reason. */
+cairn_difference cairn_input_compare(const cairn_input_list *notes, const char *workdir, const cairn_input_note *row,
+                                     cairn_present_file *file);
 /* Whether the manifest proves that the file at `path` has the contents that the job has read under
  * `name`. */
 bool cairn_input_is_intact(const cairn_input_list *notes, const char *name, const char *path);

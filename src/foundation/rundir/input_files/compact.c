@@ -40,6 +40,7 @@ static int by_step_and_age(const void *left, const void *right)
                                 {a->facts.size, b->facts.size},
                                 {a->facts.modified_ns, b->facts.modified_ns},
                                 {a->facts.changed_ns, b->facts.changed_ns},
+                                {a->facts.identity, b->facts.identity},
                                 {a->facts.digest.high, b->facts.digest.high},
                                 {a->facts.digest.low, b->facts.digest.low}};
 

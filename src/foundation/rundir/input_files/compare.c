@@ -26,10 +26,17 @@ static uint64_t nanoseconds(struct timespec time)
 cairn_file_facts cairn_facts_of(const struct stat *about)
 {
     const uint64_t changed = nanoseconds(about->st_ctim);
+    const uint64_t identity[] = {about->st_ino, changed};
 
     return (cairn_file_facts){.size = (uint64_t)about->st_size,
                               .modified_ns = nanoseconds(about->st_mtim),
-                              .changed_ns = cairn_file_time_is_settled(changed, cairn_wall_ns()) ? changed : 0};
+                              .changed_ns = cairn_file_time_is_settled(changed, cairn_wall_ns()) ? changed : 0,
+                              .identity = cairn_digest_of(identity, sizeof identity).low | 1U};
+}
+
+bool cairn_facts_need_identity(const cairn_file_facts *facts)
+{
+    return facts->size > TWIN_BYTES_MAX || !cairn_facts_have_digest(facts);
 }
 
 static int failure_of(cairn_status status)
@@ -170,10 +177,14 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
         return CAIRN_FILE_CHANGED;
     }
     if (!cairn_facts_have_digest(expected)) {
-        return is_longer ? CAIRN_FILE_LONGER : by_time;
+        if (is_longer) {
+            return CAIRN_FILE_LONGER;
+        }
+        return by_time == CAIRN_FILE_SAME && cairn_facts_differ_in_identity(expected, now) ? CAIRN_FILE_TOUCHED
+                                                                                           : by_time;
     }
-    /* The path may lead to another file by now, which was made in the same tick of the clock. */
-    if (expected->size > TWIN_BYTES_MAX && cairn_facts_are_untouched(expected, now)) {
+    /* Without an identity, the path may lead to another file, which was made in the same tick of the clock. */
+    if (cairn_facts_need_identity(expected) && cairn_facts_are_untouched(expected, now)) {
         return CAIRN_FILE_SAME;
     }
     const int failure = read_like(expected, file);

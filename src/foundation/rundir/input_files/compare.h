@@ -15,6 +15,7 @@ typedef struct cairn_file_facts {
     cairn_digest digest;   /* of the first `size` bytes; zeros: there is none */
     bool is_sampled;       /* the digest covers only some blocks, which are spread over them */
     cairn_facts_type type; /* only a regular file has the other facts */
+    uint64_t identity;     /* a digest of the inode and the change time, even a recent one; 0: unknown */
 } cairn_file_facts;
 
 static inline bool cairn_facts_have_digest(const cairn_file_facts *facts)
@@ -22,12 +23,20 @@ static inline bool cairn_facts_have_digest(const cairn_file_facts *facts)
     return !cairn_digest_equal(facts->digest, (cairn_digest){0});
 }
 
+/* Whether a comparison relies on the identity. A small file with a digest is always read again. */
+bool cairn_facts_need_identity(const cairn_file_facts *facts);
+
+static inline bool cairn_facts_differ_in_identity(const cairn_file_facts *a, const cairn_file_facts *b)
+{
+    return a->identity != 0 && b->identity != 0 && a->identity != b->identity;
+}
+
 /* Whether the size and the times prove that nothing has changed. No program can set the time of a
  * change back. */
 static inline bool cairn_facts_are_untouched(const cairn_file_facts *then, const cairn_file_facts *now)
 {
     return then->changed_ns != 0 && now->changed_ns == then->changed_ns && now->modified_ns == then->modified_ns &&
-           now->size == then->size;
+           now->size == then->size && !cairn_facts_differ_in_identity(then, now);
 }
 
 /* The size and the times. Take them before you read the contents. */
@@ -52,6 +61,7 @@ typedef enum cairn_difference {
     CAIRN_FILE_GROWN,   /* it begins with what it had */
     CAIRN_FILE_LONGER,  /* no digest tells whether it does */
     CAIRN_FILE_RETIMED, /* only its time is known to differ, and not all bytes can be compared */
+    CAIRN_FILE_TOUCHED, /* only its identity is, and no byte can be compared */
     CAIRN_FILE_CHANGED,
     CAIRN_FILE_GONE,
     CAIRN_FILE_UNREADABLE,

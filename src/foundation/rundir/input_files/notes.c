@@ -170,6 +170,7 @@ static cairn_status find_directories(cairn_input_notes *notes, const char *dir, 
         (void)cairn_path_format(notes->workdir, NULL, "%s",
                                 is_rank ? cairn_workdir_name(&notes->view) : notes->view.place);
     }
+    notes->place = cairn_directory_id_of(notes->workdir);
     notes->view.moves = is_rank ? notes->view.moves : 0; /* the supervisors see all as it is */
     return cairn_path_format(notes->dir, error, "%s", cairn_workdir_inside(&notes->view, real, real));
 }
@@ -225,7 +226,10 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     cairn_pack *const lines = &notes->lines;
     const cairn_file_facts *const facts = &note->facts;
     const cairn_note_origin *const origin = &note->origin;
-    const int format = format_of(note);
+    const cairn_directory_id place = origin->place.inode != 0 ? origin->place : notes->place;
+    const bool has_identity =
+        note->kind == CAIRN_NOTED_READ && facts->identity != 0 && place.inode != 0 && cairn_facts_need_identity(facts);
+    const int format = has_identity ? FORMAT : format_of(note);
     char digest[CAIRN_DIGEST_TEXT_BYTES];
 
     if (lines->bytes == 0) {
@@ -234,8 +238,12 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     const size_t begin = lines->bytes;
 
     cairn_digest_print(facts->digest, digest);
-    cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " %s%s", format, (char)note->kind, facts->size,
-                      facts->modified_ns, facts->changed_ns, facts->is_sampled ? "~" : "",
+    cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " ", format, (char)note->kind, facts->size,
+                      facts->modified_ns, facts->changed_ns);
+    if (has_identity) {
+        cairn_pack_printf(lines, "= %" PRIx64 " %" PRIx64 " %" PRIx64 " ", facts->identity, place.inode, place.born_ns);
+    }
+    cairn_pack_printf(lines, "%s%s", facts->is_sampled ? "~" : "",
                       cairn_facts_have_digest(facts) ? digest : signs[facts->type]);
     if (format > 1) {
         cairn_pack_printf(lines, " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64, origin->host,
@@ -440,10 +448,14 @@ static bool take_numbers(const char **at, bool (*take)(const char **, uint64_t *
     return true;
 }
 
-static bool take_facts(const char **at, cairn_file_facts *facts)
+static bool take_facts(const char **at, cairn_file_facts *facts, cairn_directory_id *place)
 {
     if (!take_numbers(at, cairn_take_u64,
                       (uint64_t *[]){&facts->size, &facts->modified_ns, &facts->changed_ns, NULL})) {
+        return false;
+    }
+    if (cairn_take_text(at, "= ") &&
+        !take_numbers(at, cairn_take_hex, (uint64_t *[]){&facts->identity, &place->inode, &place->born_ns, NULL})) {
         return false;
     }
     facts->is_sampled = cairn_take_text(at, "~");
@@ -477,7 +489,7 @@ static bool parse(char *line, cairn_input_note *note)
     }
     *note = (cairn_input_note){.kind = (cairn_input_kind)at[0]};
     at += 2;
-    if (!take_facts(&at, &note->facts)) {
+    if (!take_facts(&at, &note->facts, &origin->place)) {
         return false;
     }
     if (has_origin && !take_numbers(&at, cairn_take_hex, of_origin)) {
@@ -581,7 +593,7 @@ static void add_released_outputs(cairn_input_list *list, const char *directory)
 
 static bool is_same_version(const cairn_file_facts *a, const cairn_file_facts *b)
 {
-    return a->size == b->size && a->modified_ns == b->modified_ns &&
+    return a->size == b->size && a->modified_ns == b->modified_ns && !cairn_facts_differ_in_identity(a, b) &&
            (a->changed_ns == b->changed_ns || a->changed_ns == 0 || b->changed_ns == 0);
 }
 

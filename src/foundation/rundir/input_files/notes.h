@@ -27,7 +27,7 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_CLOSED = 'c',     /* the writer has left it so; without facts nothing is to be compared */
     CAIRN_NOTED_LINKED = 'h',     /* it has had another name, under which the job may change it unmarked */
     CAIRN_NOTED_INODE = 'j',      /* the name is the inode of a file with several links that the job writes */
-    CAIRN_NOTED_MODE = 'k',       /* the job has set its mode */
+    CAIRN_NOTED_MODE = 'k',       /* the job has set its mode or its times */
     CAIRN_NOTED_MOVED = 'd',      /* a directory is moved from or to here, which voids the rows below */
     CAIRN_NOTED_RETIRED = 'x',    /* another writer has taken over this one's marks */
     CAIRN_NOTED_STREAM = 's',     /* Cairn writes the job's output to it, and checks that itself */
@@ -58,7 +58,8 @@ typedef struct cairn_note_origin {
     uint64_t step;    /* 0: the run itself */
     uint64_t attempt; /* of the writer's last cut */
     uint64_t time_ns;
-    uint64_t way, mode; /* of a read, and of its file; these need format 3 */
+    uint64_t way, mode;       /* of a read, and of its file; from here on they need format 3 */
+    cairn_directory_id place; /* of the working directory, if the row has an identity; zeros: the present one */
 } cairn_note_origin;
 
 typedef struct cairn_input_note {
@@ -74,7 +75,8 @@ typedef struct cairn_input_note {
 /* The functions that take it as const, and cairn_input_notes_sync, are thread-safe. */
 typedef struct cairn_input_notes {
     char dir[CAIRN_PATH_BYTES], workdir[CAIRN_PATH_BYTES]; /* real paths */
-    cairn_workdir view; /* for a rank: the other paths that `workdir` has after a move */
+    cairn_workdir view;       /* for a rank: the other paths that `workdir` has after a move */
+    cairn_directory_id place; /* of `workdir` */
     char run[CAIRN_RUN_BYTES];
     char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
     _Atomic int fd; /* -1 until the first line is written */

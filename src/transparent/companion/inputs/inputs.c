@@ -37,6 +37,7 @@ cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_
     (void)pthread_mutex_lock(&inputs->examining);
     inputs->reader.writer = cairn_repeats_reader(random, inputs->rank);
     inputs->is_repeated = is_repeated;
+    inputs->is_forced = is_forced;
     inputs->may_give = repeat.may_give;
     inputs->packages_noted = 0;
     inputs->has_misread = false;

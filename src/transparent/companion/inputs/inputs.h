@@ -70,6 +70,8 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 /* For a restore: whether the file has the contents that the job has read, whatever its times are.
  * It is for the thread that calls cairn_inputs_watch. */
 bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path);
+/* Likewise: whether a file that has kept this size and time is another than the job has read. */
+bool cairn_inputs_is_replaced(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns);
 /* Likewise: finds the copy of an input that had this size and time. */
 bool cairn_inputs_find_version(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns,
                                char copy[static CAIRN_PATH_BYTES]);

@@ -52,7 +52,7 @@ struct cairn_inputs {
     bool notes_packages;
     uint32_t rank;
     cairn_note_origin reader; /* its attempt is guarded by `lock` */
-    bool is_repeated, may_give;
+    bool is_repeated, is_forced, may_give;
     dev_t dir_device;
     cairn_journal *journal;   /* of the tree that is followed */
     cairn_input_list earlier; /* read during a restore, if it needs them */

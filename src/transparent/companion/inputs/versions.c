@@ -23,23 +23,65 @@ bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
     return cairn_input_is_intact(read_earlier(inputs), cairn_input_name_of(&inputs->notes, path, buffer), path);
 }
 
+/* A file that was opened through a link may have rows only under that name. */
+static bool is_version(const cairn_input_list *list, const cairn_input_note *row, const char *name, uint64_t size,
+                       uint64_t modified_ns)
+{
+    return (row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY) && row->facts.size == size &&
+           row->facts.modified_ns == modified_ns && strcmp(row->target, name) == 0 &&
+           !cairn_manifest_may_have_rewritten(list, row);
+}
+
+bool cairn_inputs_is_replaced(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const cairn_input_list *const list = read_earlier(inputs);
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+    cairn_present_file file = cairn_file_look_at(path);
+    bool differs = false;
+
+    for (size_t i = 0; i < list->count; i++) {
+        const cairn_input_note *const row = &list->items[i];
+
+        if (!is_version(list, row, name, size, modified_ns)) {
+            continue;
+        }
+        if (cairn_input_compare(list, inputs->notes.workdir, row, &file) == CAIRN_FILE_SAME) {
+            return false;
+        }
+        differs = true;
+    }
+    if (differs && inputs->is_forced) { /* the program reads on in this file, so later restores need its row */
+        inputs_leave_to_thread(inputs, path, REPORT_LARGE);
+    }
+    return differs;
+}
+
+/* If two versions had this size and time, it is unknown which one was open. */
 bool cairn_inputs_find_version(cairn_inputs *inputs, const char *path, uint64_t size, uint64_t modified_ns,
                                char copy[static CAIRN_PATH_BYTES])
 {
     char buffer[CAIRN_PATH_BYTES];
     const cairn_input_list *const list = read_earlier(inputs);
     const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+    const cairn_input_note *found = NULL;
 
-    for (cairn_manifest_rows rows = cairn_manifest_find(list, name); rows.begin != rows.end; rows.begin++) {
-        const cairn_input_note *const row = rows.begin;
+    for (size_t i = 0; i < list->count; i++) {
+        const cairn_input_note *const row = &list->items[i];
 
-        if ((row->origin.way & CAIRN_WAY_COUNTED) != 0 && row->facts.size == size &&
-            row->facts.modified_ns == modified_ns) {
-            (void)cairn_kept_path(&inputs->notes, row, copy);
-            return !cairn_manifest_may_have_rewritten(list, row) && cairn_kept_verify(&inputs->notes, row);
+        if ((row->origin.way & CAIRN_WAY_COUNTED) == 0 || !is_version(list, row, name, size, modified_ns)) {
+            continue;
         }
+        if (found != NULL && !cairn_digest_equal(found->facts.digest, row->facts.digest)) {
+            return false;
+        }
+        found = row;
     }
-    return false;
+    if (found == NULL) {
+        return false;
+    }
+    (void)cairn_kept_path(&inputs->notes, found, copy);
+    return cairn_kept_verify(&inputs->notes, found);
 }
 
 bool cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path)

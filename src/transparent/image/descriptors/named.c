@@ -194,6 +194,11 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
     int failure = 0;
     const cairn_difference found = cairn_file_compare_open(&saved, fd, &failure);
 
+    if (found == CAIRN_FILE_SAME && !cairn_facts_have_digest(&saved) &&
+        cairn_mapped_files_is_replaced(object->path, saved.size, saved.modified_ns)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s, although it has the same size and modification time; %s",
+                          object->path, changed, cure);
+    }
     /* Another job may append to it, as it could while the program ran. */
     if (found == CAIRN_FILE_SAME || found == CAIRN_FILE_GROWN) {
         return CAIRN_OK;

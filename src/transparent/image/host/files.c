@@ -65,6 +65,7 @@ static const cairn_digest NOT_COPIED = {0, 0};
 
 static struct {
     bool (*is_restored)(void *context, const char *path);
+    bool (*is_replaced)(void *context, const char *path, uint64_t size, uint64_t modified_ns);
     bool (*find_kept)(void *context, const char *path, uint64_t size, uint64_t modified_ns,
                       char copy[static CAIRN_PATH_BYTES]);
     void *context;
@@ -85,6 +86,16 @@ void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *pat
 bool cairn_mapped_files_is_restored(const char *path)
 {
     return owner.is_restored != NULL && owner.is_restored(owner.context, path);
+}
+
+void cairn_mapped_files_doubt(bool (*is_replaced)(void *context, const char *path, uint64_t size, uint64_t modified_ns))
+{
+    owner.is_replaced = is_replaced;
+}
+
+bool cairn_mapped_files_is_replaced(const char *path, uint64_t size, uint64_t modified_ns)
+{
+    return owner.is_replaced != NULL && owner.is_replaced(owner.context, path, size, modified_ns);
 }
 
 void cairn_mapped_files_use_kept(bool (*find)(void *context, const char *path, uint64_t size, uint64_t modified_ns,
@@ -587,9 +598,11 @@ static cairn_status check_data(mapped_file *file, cairn_error *error)
 {
     const cairn_file_facts saved = {.size = file->identity.size, .modified_ns = file->identity.modified_ns};
     const cairn_difference found = file->fd >= 0 ? cairn_file_compare_open(&saved, file->fd, NULL) : CAIRN_FILE_GONE;
-    const bool may_be_forced = found == CAIRN_FILE_RETIMED || found == CAIRN_FILE_LONGER;
+    const bool is_replaced =
+        found == CAIRN_FILE_SAME && cairn_mapped_files_is_replaced(file->path, saved.size, saved.modified_ns);
+    const bool may_be_forced = found == CAIRN_FILE_RETIMED || found == CAIRN_FILE_LONGER || is_replaced;
 
-    if (found == CAIRN_FILE_SAME || (file->fd >= 0 && cairn_mapped_files_is_restored(file->path))) {
+    if ((found == CAIRN_FILE_SAME && !is_replaced) || (file->fd >= 0 && cairn_mapped_files_is_restored(file->path))) {
         return CAIRN_OK;
     }
     const int kept = cairn_mapped_files_open_kept(file->path, saved.size, saved.modified_ns, O_RDONLY);

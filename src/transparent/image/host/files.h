@@ -39,6 +39,10 @@ void cairn_mapped_files_take_back(cairn_tree_files *files);
  * differs from the image's description. This holds for all trees of the process. */
 void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
 bool cairn_mapped_files_is_restored(const char *path);
+/* The owner may know that an input is another, although it has the size and the time of the image. */
+void cairn_mapped_files_doubt(bool (*is_replaced)(void *context, const char *path, uint64_t size,
+                                                  uint64_t modified_ns));
+bool cairn_mapped_files_is_replaced(const char *path, uint64_t size, uint64_t modified_ns);
 /* The owner may also have a copy of an input that has changed. `find` gives the path of the one with
  * this size and time. The second function opens that, or returns -1, as it always does with --force. */
 void cairn_mapped_files_use_kept(bool (*find)(void *context, const char *path, uint64_t size, uint64_t modified_ns,

@@ -78,22 +78,23 @@ refuses_edit ../linked link-out
 refuses_edit ../outside "$room/state/outside"
 chmod +x "$work/sub/tool"
 
-echo "- a refusal touches nothing; a huge file is judged by its size and time"
-touch -r "$work/huge" "$room/time" && touch "$work/huge"
-refuses 1 'input file huge may have changed .*too large'
-rm "$work/huge" && mv "$work/named" "$room/named"
+echo "- a refusal touches nothing"
+mv "$work"/{large,named} "$room"
 before=$(contents)
 refuses 2 'input file named is gone'
 [ "$(contents)" = "$before" ] || fail "a refusal has changed a file"
-truncate -s 300M "$work/huge" && touch -r "$room/time" "$work/huge" && mv "$room/named" "$work"
+mv "$room"/{large,named} "$work"
 
-echo "- a copy by tar has the same inputs"
+echo "- a copy by tar has the same inputs; a huge file is judged by its size and time"
 mkdir "$room/copy" && tar -C "$room/state" --exclude='*.sock' -cS . | tar -C "$room/copy" -x
 copy=$room/copy/work
 echo 2 >"$copy/stdio"
 run "${ordinary[@]}" env -C "$copy" "$cairn" run --transparent --dir run "${command[@]}"
 expect_code 2 "a copy"
 [ "$(grep 'input file' "$err")" = 'cairn: run: the input file stdio has changed' ] || fail "a copy: other files are named"
+touch "$copy/huge"
+run "${ordinary[@]}" env -C "$copy" "$cairn" run --transparent --dir run "${command[@]}"
+expect_text "$err" 'input file huge may have changed .*too large' "a huge file"
 rm -r "$room/copy"
 
 echo "- the same contents are no change, nor are the job's own files, its log, or what it has not read"

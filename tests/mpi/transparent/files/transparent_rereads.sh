@@ -63,7 +63,7 @@ await_read() {
 
 # await_digest FILE: of a large one.
 await_digest() {
-    await "the digest of $1" has_rows "^1 r .* $1 #"
+    await "the digest of $1" has_rows "^3 r .* [0-9a-f]{32} .* $1 #"
 }
 
 # expect_refusal FILE: the command in the background ends so.
@@ -398,7 +398,7 @@ kill_program 1
 expect_refusal late
 expect_no_text "$err" 'one of 2' "$what"
 begin_transparent --force -n 2 --interval off -- "$job" 1
-await "the read" has_rows '^3 r .* late #' 2
+await "the read" has_rows '^3 r .* 1 [0-9a-f]+ late #' 2
 kill_program 1
 expect_end 'old new'
 
@@ -448,6 +448,34 @@ await_gate 1
 sed -i s/old/new/ "$work/early"
 kill_program 0
 expect_refusal early
+
+begin_case "large inputs are replaced by others with the same size and time"
+yes old | head -c 2M | tee "$work/late" >"$work/mapped" && yes new | head -c 2M >"$work/other"
+truncate -s 300M "$work/early"
+touch -d @1000000000 "$work"/{early,late,mapped,other}
+begin_transparent -n 1 --interval off -- /usr/bin/python3 -c 'import mmap, os, time
+def gate(number):
+    open(f"../state/at-{number}", "w").close()
+    while not os.path.exists(f"../state/gate-{number}"):
+        time.sleep(0.05)
+late = open("late", "rb", 0)
+with open("mapped", "rb") as file:
+    mapped = mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ)
+gate(1)
+early = open("early", "rb").read(3)
+gate(2)
+print("result", early.decode(), late.read(3).decode(), mapped[:3].decode())'
+pass_snapshot
+overwrite "$work/early" new && touch -d @1000000000 "$work/early"
+cp -p "$work/other" "$work/late" && cp -p "$work/other" "$work/mapped"
+kill_program 0
+pass_gate 2
+finish
+expect_code 66 "$what"
+expect_text "$err" 'input file early may have changed.* --force' "$what"
+what="in a copy of the run the huge one cannot be told, and the open ones get their copies"
+mv "$work" "$room/original" && cp -a "$room/original" "$work" && rm -r "$room/original"
+expect_result 'new old old'
 
 begin_case "an input beyond the count is removed right after its open"
 mkdir "$work/many" && touch "$work"/many/{100..700} && mkfifo "$room/state/pipe"
