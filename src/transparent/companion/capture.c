@@ -269,6 +269,7 @@ static cairn_status capture(void *context, cairn_capture *into)
         hook_note_obstacle(&error);
         return refuse(c, &error);
     }
+    cairn_inputs_adopt_open(c->inputs);
     own->image_bytes = own->image != NULL ? cairn_tree_image_bytes(own->image) : 0;
     own->is_lent = true;
     const size_t slice_bytes = cairn_windows_slice_bytes(c->windows);

@@ -179,6 +179,17 @@ static bool before_listing(void *context, const char *directory, cairn_listing_e
     return cairn_inputs_note_listing(((companion *)context)->inputs, directory, edit);
 }
 
+static void before_watch(void *context, const char *path, uint32_t mask)
+{
+    cairn_descriptors_note_watch(path, mask);
+    cairn_inputs_note_watch(((companion *)context)->inputs, path, mask);
+}
+
+static void note_open_input(void *context, const char *path)
+{
+    cairn_inputs_note_open(((companion *)context)->inputs, path);
+}
+
 static bool is_input(void *context, const char *path)
 {
     return cairn_inputs_is_deck(((companion *)context)->inputs, path);
@@ -209,6 +220,10 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
     }
     if (kind == CAIRN_CHANGE_ALIASES) {
         cairn_inputs_note_inode(c->inputs, end);
+        return;
+    }
+    if (kind == CAIRN_CHANGE_RENAMES) {
+        cairn_inputs_note_rename(c->inputs, path);
         return;
     }
     if (kind == CAIRN_CHANGE_LINKS) {
@@ -367,7 +382,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .check_change = check_change,
         .before_change = before_change,
         .before_step_undo = c->is_script ? before_step_undo : NULL,
-        .before_watch = cairn_descriptors_note_watch,
+        .before_watch = before_watch,
         .before_kill = cairn_raw_kills_note,
         .before_exec = c->is_script ? script_before_exec : NULL,
         .before_connect = c->has_own_restart || c->debugging.is_on ? NULL : connections_before_connect,
@@ -388,7 +403,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     cairn_mapped_files_trust(is_restored, c);
     cairn_mapped_files_doubt(is_replaced);
     cairn_mapped_files_use_kept(find_version);
-    cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
+    cairn_descriptors_follow_inputs(&(cairn_input_hooks){is_input, recall_input, note_open_input, c});
     cairn_descriptors_follow_names(&(cairn_lost_names){find_lost_name, begin_filling, end_filling, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
         cairn_sharing_begin(&(cairn_other_parts){sharing_of, list_moves, c}, c->is_script);

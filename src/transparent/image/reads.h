@@ -21,8 +21,17 @@
 #define CAIRN_READS_COUNTED 64
 
 /* PASSED is like FULL, for an open that the journal has not seen. FOLLOWED is for a path that was
- * resolved without an open, so that only its symbolic links are read. */
-enum { CAIRN_READ_FREE, CAIRN_READ_TAKEN, CAIRN_READ_FULL, CAIRN_READ_PASSED, CAIRN_READ_FOLLOWED };
+ * resolved without an open, so that only its symbolic links are read. AT_END is for a file whose end a
+ * read has met, and has its size in place of the time. TAILED is for one whose growth a process awaits. */
+enum {
+    CAIRN_READ_FREE,
+    CAIRN_READ_TAKEN,
+    CAIRN_READ_FULL,
+    CAIRN_READ_PASSED,
+    CAIRN_READ_FOLLOWED,
+    CAIRN_READ_AT_END,
+    CAIRN_READ_TAILED
+};
 
 typedef struct cairn_reads {
     _Atomic uint32_t next; /* where to look for a free slot */

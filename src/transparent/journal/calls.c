@@ -567,7 +567,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
         return;
     }
     if (address == 0) {
-        journal->options.before_watch(NULL, 0);
+        journal->options.before_watch(journal->options.context, NULL, 0);
         return;
     }
     if (jn_peek_string(&journal->channel, thread, address, text) != 0) {
@@ -576,7 +576,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     const bool follows = (mask & IN_DONT_FOLLOW) == 0;
 
     if (jn_resolve(&journal->disk, thread, AT_FDCWD, text, follows, &location) == 0 && location.path != NULL) {
-        journal->options.before_watch(location.path, mask);
+        journal->options.before_watch(journal->options.context, location.path, mask);
     }
 }
 

@@ -64,6 +64,7 @@ typedef enum cairn_change_kind {
     CAIRN_CHANGE_APPENDS,   /* it is written with O_APPEND */
     CAIRN_CHANGE_REMOVES,   /* it is removed, or moved away */
     CAIRN_CHANGE_LINKS,     /* it gets a further name */
+    CAIRN_CHANGE_RENAMES,   /* it is a regular file that gets another name; the changes of both names follow */
     CAIRN_CHANGE_PRUNES,    /* a directory is removed if it is empty */
     CAIRN_CHANGE_SETS_MODE, /* which may make it unreadable; or it sets the times */
     CAIRN_CHANGE_ALIASES,   /* the next change shows under other names too; `end` is the inode */
@@ -154,7 +155,7 @@ typedef struct cairn_journal_options {
     void (*before_step_undo)(void *context, uint32_t step, uint64_t attempt);
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
      * NULL. */
-    void (*before_watch)(const char *path, uint32_t mask);
+    void (*before_watch)(void *context, const char *path, uint32_t mask);
     /* In a job script and its steps: precedes a kill that no agent has seen, and returns the
      * kernel's id of the target. It may be NULL. */
     pid_t (*before_kill)(pid_t sender, pid_t target, int signal);

@@ -169,6 +169,9 @@ static void announce_rename(const jn_request *request, const jn_location *from, 
         jn_announce_change(request, to->path, CAIRN_CHANGE_MOVES_TREE, 0);
         return;
     }
+    if (S_ISREG(from->state.mode)) {
+        jn_announce_change(request, from->path, CAIRN_CHANGE_RENAMES, 0);
+    }
     jn_announce_change(request, from->path, exchanges ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_REMOVES, 0);
     jn_announce_change(request, to->path, to->state.mode != 0 ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_CREATES, 0);
 }

@@ -40,6 +40,8 @@ static const struct {
     [CAIRN_USE_TEMPORARY] = {"the input file",       {GO,    ALONE, ASK,   GO,     GO,     ASK,    GO,   GO}},
     [CAIRN_USE_OVERTAKEN] = {"the input file",       {ALONE, ALONE, ALONE, ALONE,  ALONE,  ASK,    ASK,  ASK}},
     [CAIRN_USE_ARGUMENT]  = {"the argument",         {GO,    HINT,  WARN,  WARN,   GO,     WARN,   WARN, WARN}},
+    [CAIRN_USE_END]       = {"the input file",       {GO,    ALONE, GO,    GO,     GO,     GO,     GO,   GO}},
+    [CAIRN_USE_RENAMED]   = {"the input file",       {GO,    ALONE, ASK,   ASK,    GO,     ASK,    GO,   GO}},
     [CAIRN_USE_OUTPUT]    = {"the output file",      {GO,    GO,    GO,    GO,     GO,     ASK,    ASK,  GO}},
     [CAIRN_USE_SYMLINK]   = {"the output link",      {GO,    GO,    GO,    GO,     GO,     GO,     ASK,  GO}},
     [CAIRN_USE_DIRECTORY] = {"the output directory", {GO,    GO,    GO,    GO,     GO,     GO,     WARN, GO}},
@@ -73,6 +75,10 @@ static cairn_file_use use_of_input(const cairn_input_list *notes, const cairn_in
         return CAIRN_USE_OVERTAKEN;
     case CAIRN_NOTED_FOLLOWED:
         return CAIRN_USE_FOLLOWED;
+    case CAIRN_NOTED_AT_END:
+        return CAIRN_USE_END;
+    case CAIRN_NOTED_RENAMED:
+        return CAIRN_USE_RENAMED;
     case CAIRN_NOTED_STANDARD:
         return CAIRN_USE_STANDARD;
     case CAIRN_NOTED_ARGUMENT:
@@ -99,7 +105,7 @@ static cairn_file_use use_of(const char *journal, const cairn_input_list *notes,
     }
     const cairn_file_use use = use_of_input(notes, row);
 
-    if (use == CAIRN_USE_NONE) {
+    if (use == CAIRN_USE_NONE || (!is_repeated && (use == CAIRN_USE_END || use == CAIRN_USE_RENAMED))) {
         return CAIRN_USE_NONE;
     }
     if (is_repeated ? cairn_manifest_may_have_rewritten(notes, row)
@@ -212,6 +218,9 @@ static bool is_explained(const cairn_input_list *notes, const cairn_input_note *
                cairn_manifest_covers(notes, row->name, CAIRN_NOTED_MODE) ||
                cairn_manifest_covers(notes, row->target, CAIRN_NOTED_MODE);
     }
+    if (found == CAIRN_FILE_RETIMED && row->kind == CAIRN_NOTED_RENAMED) {
+        return cairn_manifest_has(notes, row->target, CAIRN_NOTED_MODE);
+    }
     if (found == CAIRN_FILE_GONE || stat(path, &about) != 0) {
         return false;
     }
@@ -268,6 +277,9 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     CAIRN_ASSERT(consequences[use].noun != NULL);
     if (use == CAIRN_USE_TEMPORARY && found == CAIRN_FILE_GONE && c->choice.includes != NULL) {
         consequence = WARN; /* repeated work may get its copy */
+    }
+    if (consequence == ALONE && cairn_manifest_has(notes, row->target, CAIRN_NOTED_TAILED)) {
+        return; /* the job waits for just that */
     }
     if (consequence >= ALONE && use < CAIRN_USE_OUTPUT && is_explained(notes, row, c->file.path, found)) {
         consequence = consequence == ALONE ? HINT : WARN;
@@ -339,8 +351,9 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
     if (rows.begin == rows.end) {
         return true;
     }
-    cairn_input_change change = {.name = rows.begin->name};
-    cairn_input_note closed = {.name = change.name, .target = change.name};
+    const bool has_suffix = rows.begin->kind == CAIRN_NOTED_AT_END || rows.begin->kind == CAIRN_NOTED_RENAMED;
+    cairn_input_change change = {.name = has_suffix ? rows.begin->target : rows.begin->name};
+    cairn_input_note closed = {.name = rows.begin->name, .target = rows.begin->name};
     const cairn_input_note *listing = NULL; /* the oldest one */
 
     c->file.path = NULL;

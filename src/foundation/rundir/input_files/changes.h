@@ -14,6 +14,8 @@ typedef enum cairn_file_use {
     CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
     CAIRN_USE_LISTING,   /* a directory that the job has listed */
     CAIRN_USE_FOLLOWED,  /* a symbolic link that it has read */
+    CAIRN_USE_END,       /* an open input whose end it has met; these two count only for repeated work */
+    CAIRN_USE_RENAMED,   /* a file that it has renamed, and so may have read under any name */
     CAIRN_USE_OUTPUT,
     CAIRN_USE_SYMLINK,   /* an output that only has to exist */
     CAIRN_USE_DIRECTORY, /* the same, but it was empty, so that other jobs may remove it */

@@ -45,7 +45,7 @@ static bool has_any(cairn_manifest_rows rows)
 
 cairn_manifest_rows cairn_manifest_find(const cairn_input_list *list, const char *name)
 {
-    return (cairn_manifest_rows){find(list, &(cairn_input_note){.name = name, .kind = CAIRN_NOTED_ARGUMENT}),
+    return (cairn_manifest_rows){find(list, &(cairn_input_note){.name = name, .kind = CAIRN_NOTED_BEFORE}),
                                  find(list, &(cairn_input_note){.name = name, .kind = CAIRN_NOTED_BEYOND})};
 }
 
@@ -142,7 +142,8 @@ bool cairn_manifest_is_dated_read(const cairn_input_note *row)
 {
     const bool is_read = row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY ||
                          row->kind == CAIRN_NOTED_OVERTAKEN || row->kind == CAIRN_NOTED_LISTING ||
-                         row->kind == CAIRN_NOTED_FOLLOWED;
+                         row->kind == CAIRN_NOTED_FOLLOWED || row->kind == CAIRN_NOTED_AT_END ||
+                         row->kind == CAIRN_NOTED_RENAMED;
 
     return is_read && row->origin.writer != 0;
 }
@@ -210,7 +211,7 @@ static bool is_only_read(const cairn_input_list *list, const char *name)
     char path[CAIRN_PATH_BYTES];
 
     for (cairn_manifest_rows rows = cairn_manifest_find(list, name); has_any(rows); rows.begin++) {
-        if (rows.begin->kind != CAIRN_NOTED_READ) {
+        if (rows.begin->kind != CAIRN_NOTED_READ && rows.begin->kind != CAIRN_NOTED_TAILED) {
             return false;
         }
     }
@@ -221,18 +222,64 @@ static bool is_only_read(const cairn_input_list *list, const char *name)
 
 bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn_input_note *read)
 {
+    const char *const name = read->kind == CAIRN_NOTED_AT_END ? read->target : read->name;
     cairn_file_facts closed = {0};
 
-    if (!cairn_manifest_is_written(list, read->name) && !cairn_manifest_is_written(list, read->target)) {
+    if (read->kind == CAIRN_NOTED_RENAMED) { /* cairn_manifest_was_so_at decides */
         return false;
     }
-    if (strcmp(read->name, read->target) != 0 && cairn_manifest_is_written(list, read->name)) {
+    if (!cairn_manifest_is_written(list, name) && !cairn_manifest_is_written(list, read->target)) {
+        return false;
+    }
+    if (strcmp(name, read->target) != 0 && cairn_manifest_is_written(list, name)) {
         return true; /* the target has a row of its own */
     }
-    if (strcmp(read->name, read->target) == 0 && is_only_read(list, read->name)) {
+    if (strcmp(name, read->target) == 0 && is_only_read(list, name)) {
         return false;
     }
     return cairn_manifest_output(list, cairn_manifest_find(list, read->target), &closed) != CAIRN_OUTPUT_CLOSED ||
            closed.size == 0 || !cairn_facts_have_digest(&closed) ||
            !cairn_digest_equal(closed.digest, read->facts.digest);
+}
+
+/* The mark of the rename itself tells on which host the row has got its time. NULL: the place gets no
+ * marks, or the call was never made. */
+static const cairn_input_note *find_mark_of(const cairn_input_list *list, const cairn_input_note *rename)
+{
+    const cairn_input_note *next = NULL;
+
+    for (cairn_manifest_rows rows = find_kind(list, rename->target, CAIRN_NOTED_MARK); has_any(rows); rows.begin++) {
+        const uint64_t time_ns = rows.begin->origin.time_ns;
+
+        if (time_ns >= rename->origin.time_ns && (next == NULL || time_ns < next->origin.time_ns)) {
+            next = rows.begin;
+        }
+    }
+    return next;
+}
+
+bool cairn_manifest_was_so_at(const cairn_input_list *list, const cairn_input_note *rename, uint64_t attempt)
+{
+    const cairn_input_note *const own = find_mark_of(list, rename);
+    const cairn_input_note *last = NULL; /* of the job's earlier changes */
+
+    if (own == NULL || rename->origin.attempt < attempt ||
+        cairn_manifest_has(list, rename->target, CAIRN_NOTED_STREAM) ||
+        cairn_manifest_covers(list, rename->target, CAIRN_NOTED_MOVED)) {
+        return false;
+    }
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, rename->target); has_any(rows); rows.begin++) {
+        const cairn_input_note *const row = rows.begin;
+
+        if ((row->kind == CAIRN_NOTED_MARK || row->kind == CAIRN_NOTED_CLOSED) && cairn_manifest_may_follow(own, row) &&
+            (last == NULL || row->origin.time_ns > last->origin.time_ns)) {
+            last = row;
+        }
+    }
+    if (last == NULL) {
+        return true;
+    }
+    return last->kind == CAIRN_NOTED_CLOSED && last->origin.step == rename->origin.step &&
+           last->origin.attempt <= attempt && last->facts.size == rename->facts.size &&
+           last->facts.modified_ns == rename->facts.modified_ns;
 }

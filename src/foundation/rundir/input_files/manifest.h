@@ -49,5 +49,8 @@ cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_man
 /* Whether the job may have changed the file since this read. It has not if it has closed the file with
  * the contents that were read. */
 bool cairn_manifest_may_have_rewritten(const cairn_input_list *list, const cairn_input_note *read);
+/* Whether a rollback to this attempt must leave the file of a RENAMED row as the row has it. It need not
+ * if any rank or step may have changed the file between that snapshot and the rename. */
+bool cairn_manifest_was_so_at(const cairn_input_list *list, const cairn_input_note *rename, uint64_t attempt);
 
 #endif

@@ -27,8 +27,9 @@
 
 #define FORMAT         3
 #define FIRST_KINDS    "roiwplaue" /* of format 1 */
-#define KINDS          FIRST_KINDS "tmcdxsnhjkvgyfb"
-#define KINDS_OF_READS "rotyvgxfb" /* all that a rollback needs to compare its inputs */
+#define THIRD_KINDS    "ERT"
+#define KINDS          FIRST_KINDS "tmcdxsnhjkvgyfb" THIRD_KINDS
+#define KINDS_OF_READS "rotyvgxfbET" /* all that a rollback needs to compare its inputs */
 #define SEAL           " #%08" PRIx32
 #define RESCUED_SUFFIX ".reads"
 #define SEAL_BYTES     10
@@ -214,7 +215,7 @@ static int format_of(const cairn_input_note *note)
 {
     const cairn_note_origin *const origin = &note->origin;
 
-    if (origin->way != 0) {
+    if (origin->way != 0 || strchr(THIRD_KINDS, (int)note->kind) != NULL) {
         return FORMAT;
     }
     return origin->host == 0 && origin->writer == 0 && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : 2;

@@ -37,7 +37,12 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_LISTING = 'y',    /* it has listed this directory (listings.h) */
     CAIRN_NOTED_FOLLOWED = 'b',   /* it has read the symbolic link that is the target; the name adds an @ */
     CAIRN_NOTED_FORGIVEN = 'f',   /* the user has gone on with as many damaged lines as its size says */
-    CAIRN_NOTED_BEYOND = 'z'      /* is in no row, and sorts after all */
+    /* These three need format 3. */
+    CAIRN_NOTED_AT_END = 'E',  /* it has met the end of the target, which was open at its cut; the name adds a $ */
+    CAIRN_NOTED_RENAMED = 'R', /* it has renamed the target, which was so before; the name adds a > */
+    CAIRN_NOTED_TAILED = 'T',  /* it waits for the file to grow, as `tail -f` does */
+    CAIRN_NOTED_BEFORE = 'A',  /* is in no row, and sorts before all */
+    CAIRN_NOTED_BEYOND = 'z'   /* is in no row, and sorts after all */
 } cairn_input_kind;
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */

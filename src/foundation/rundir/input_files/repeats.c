@@ -121,7 +121,10 @@ static void add_pending(rollback *r, const cairn_input_list *reads)
             is_made = is_made || stands(r, row);
             pending = taken_back == 0 || taken_back > unmatched ? row : pending;
         }
-        if (!is_made && pending != NULL) {
+        if (is_made || pending == NULL) {
+            continue;
+        }
+        if (pending->kind != CAIRN_NOTED_RENAMED || cairn_manifest_was_so_at(&r->all, pending, r->repeat.attempt)) {
             add_row(r, &r->pending, pending);
         }
     }
@@ -173,6 +176,9 @@ static bool is_repeated(const void *context, const cairn_input_list *list, const
 {
     const rollback *const r = context;
 
+    if (row->kind == CAIRN_NOTED_RENAMED) { /* its rank compares it when the file has its name again */
+        return false;
+    }
     if (r->repeats_packages && is_newest_of_package(list, row)) {
         return true;
     }

@@ -15,7 +15,8 @@ void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
     names_clear(&inputs->counts);
     names_clear(&inputs->fresh);
     names_clear(&inputs->fresh_trees);
-    inputs->count_of_all = inputs->count_of_listings = 0;
+    inputs->count_of_all = inputs->count_of_listings = inputs->count_of_renames = 0;
+    names_clear(&inputs->found_open);
     names_clear(&inputs->listed);
     inputs->reader.attempt = attempt;
     (void)pthread_mutex_unlock(&inputs->lock);
@@ -61,7 +62,11 @@ cairn_status cairn_inputs_load_pending(cairn_inputs *inputs, cairn_journal *jour
         status = cairn_pending_load(&inputs->pending, &inputs->notes, inputs->reader.step, inputs->rank, error);
     }
     cairn_journal_give_inputs(journal, inputs->pending.has_given);
-    return status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    inputs_review_renames(inputs);
+    return cairn_inputs_check(inputs, error);
 }
 
 cairn_status cairn_inputs_open(cairn_inputs **out, const cairn_inputs_options *options, cairn_error *error)

@@ -25,7 +25,8 @@ cairn_status cairn_inputs_open(cairn_inputs **out, const cairn_inputs_options *o
  * which there is no copy. */
 cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_repeated, bool is_forced,
                                 cairn_error *error);
-/* After all ranks have begun, and before cairn_journal_watch. */
+/* After the files have rolled back, and before cairn_journal_watch. CAIRN_E_CORRUPT: a file that the
+ * repeated work renames has changed. */
 cairn_status cairn_inputs_load_pending(cairn_inputs *inputs, cairn_journal *journal, cairn_error *error);
 /* The program is stopped for this attempt. It is for the thread that calls cairn_inputs_watch. */
 void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt);
@@ -40,7 +41,15 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, cairn_change_kind kind);
 /* It is about to give the file a further name, which counts as a read. */
 void cairn_inputs_note_link(cairn_inputs *inputs, const char *path);
-/* That change is a write with O_APPEND. */
+/* It is about to rename a regular file, which counts as a read too. */
+void cairn_inputs_note_rename(cairn_inputs *inputs, const char *path);
+/* It is about to watch what has this real path with inotify. Does nothing for NULL. */
+void cairn_inputs_note_watch(cairn_inputs *inputs, const char *path, uint32_t mask);
+/* A capture or a restore has found this input open. The second function follows a capture that has
+ * succeeded, whose inputs then replace those of the last one. */
+void cairn_inputs_note_open(cairn_inputs *inputs, const char *path);
+void cairn_inputs_adopt_open(cairn_inputs *inputs);
+/* A change is a write with O_APPEND. */
 void cairn_inputs_note_append(cairn_inputs *inputs, const char *path);
 /* These precede a change of a mode, and a write to a file with several links. */
 void cairn_inputs_note_mode(cairn_inputs *inputs, const char *path);

@@ -30,7 +30,7 @@ static void note_link(cairn_inputs *inputs, const opened_file *file, const char 
     cairn_input_note note = {.kind = CAIRN_NOTED_FOLLOWED,
                              .name = name,
                              .target = cairn_input_name_of(&inputs->notes, link, target),
-                             .origin = inputs_origin_of(inputs, file)};
+                             .origin = inputs_origin_of(inputs, file->attempt)};
 
     if (!is_users_link(inputs, link) || cairn_facts_measure_link(link, &note.facts) != 0 ||
         cairn_path_format(name, NULL, "%s@", note.target) != CAIRN_OK) {
@@ -51,14 +51,7 @@ static void note_link(cairn_inputs *inputs, const opened_file *file, const char 
         !inputs_confirm(inputs, repeated)) {
         return;
     }
-    note.origin.way = CAIRN_WAY_UNOPENED;
-    if (name[0] == '/') {
-        inputs_set_place(inputs, cairn_path_parent(parent, link), &note);
-    }
-    (void)pthread_mutex_lock(&inputs->lock);
-    cairn_pending_drop(&inputs->pending, name);
-    cairn_input_notes_add(&inputs->notes, &note);
-    (void)pthread_mutex_unlock(&inputs->lock);
+    inputs_add_unopened(inputs, cairn_path_parent(parent, link), note);
 }
 
 /* If the path ends in a link, sets its real path, and adds to `paths` where it leads. */

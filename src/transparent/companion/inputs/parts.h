@@ -9,11 +9,13 @@
  *   queue.c      the paths that wait for the thread
  *   repeated.c   pending reads, and their copies
  *   counted.c    the opens that the journal stops
+ *   renames.c    the files that the program renames
  *   relisting.c  how a directory differs from its first listing
  *   listings.c   the listings that the journal stops
  *   uncounted.c  the other opens
  *   links.c      symbolic links that were resolved
- *   thread.c     the thread that calls those last two
+ *   ends.c       the ends of open inputs that were met
+ *   thread.c     the thread that calls those last three
  *   versions.c   what a restore asks about open and mapped inputs
  *   inputs.c     cuts and rollbacks */
 #ifndef CAIRN_COMPANION_INPUTS_PARTS_H
@@ -27,19 +29,21 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#define COUNTED_MAX 512 /* reads of all files between two cuts, and as many listings */
+#define COUNTED_MAX 512 /* reads of all files between two cuts, and as many listings and renames */
 
 /* Why a path is queued. */
 typedef enum report {
     REPORT_SEEN = 1,      /* the journal may have counted the open */
     REPORT_UNCOUNTED = 2, /* it has not */
     REPORT_LARGE = 4,     /* it has, and the digest is still to be taken */
-    REPORT_FOLLOWED = 8   /* the path was only resolved */
+    REPORT_FOLLOWED = 8,  /* the path was only resolved */
+    REPORT_AT_END = 16,   /* a read has met the file's end */
+    REPORT_TAILED = 32    /* a process keeps coming back to that end */
 } report;
 
 typedef struct opened_file {
     char *path;
-    uint64_t time;
+    uint64_t time;    /* with REPORT_AT_END, the size of the file */
     uint64_t attempt; /* of the last cut before the open */
     report why;
 } opened_file;
@@ -85,13 +89,14 @@ struct cairn_inputs {
     jn_table counted;            /* names that have had such a read since the rollback */
     jn_table staged;             /* the sizes and base names of the new temporary files among them */
     jn_table counts;             /* by name, since the last cut */
-    uint32_t count_of_all, count_of_listings;
-    jn_table listed;       /* by name, the directory's time at its last listing */
-    jn_table relists;      /* by name, since the rollback */
-    jn_table changed_by;   /* for relisting.c; only the journal's thread uses it */
-    double sync_due;       /* 0: no counted read waits for that */
-    cairn_pending pending; /* only `is_made` changes while a program runs */
-    jn_table measured;     /* by name, the index in `facts` plus 1 */
+    uint32_t count_of_all, count_of_listings, count_of_renames;
+    jn_table open, found_open; /* the names of the open inputs at the last capture, and at the one under way */
+    jn_table listed;           /* by name, the directory's time at its last listing */
+    jn_table relists;          /* by name, since the rollback */
+    jn_table changed_by;       /* for relisting.c; only the journal's thread uses it */
+    double sync_due;           /* 0: no counted read waits for that */
+    cairn_pending pending;     /* only `is_made` changes while a program runs */
+    jn_table measured;         /* by name, the index in `facts` plus 1 */
     cairn_file_facts *facts;
     size_t fact_count, fact_capacity;
     uint32_t bell; /* its count when the slots were last emptied */
@@ -145,6 +150,11 @@ bool inputs_is_borrowed(const cairn_inputs *inputs, const cairn_pending_read *re
 bool inputs_may_count(cairn_inputs *inputs, const char *name);
 void inputs_add_counted(cairn_inputs *inputs, cairn_input_note note, cairn_pending_read *repeated);
 void inputs_add_read(cairn_inputs *inputs, cairn_input_note note);
+/* Of a read that is not counted, and was made after the cut of this attempt. */
+cairn_note_origin inputs_origin_of(const cairn_inputs *inputs, uint64_t attempt);
+/* Writes the row of a use without an open, which has a name of its own, and repeats all that are pending
+ * under that name. `path` tells its place. */
+void inputs_add_unopened(cairn_inputs *inputs, const char *path, cairn_input_note note);
 
 /* --- queue.c --- */
 void inputs_leave_to_thread(cairn_inputs *inputs, const char *path, report why);
@@ -167,6 +177,10 @@ bool inputs_miss(cairn_inputs *inputs, const char *path);
 /* The program gets the old bytes of this read. */
 void inputs_repeat_with_copy(cairn_inputs *inputs, cairn_pending_read *read);
 
+/* --- renames.c --- */
+/* Compares the files that the repeated work is going to rename. They must have rolled back. */
+void inputs_review_renames(cairn_inputs *inputs);
+
 /* --- relisting.c --- */
 typedef struct cairn_relisting {
     const cairn_input_notes *notes;
@@ -180,10 +194,10 @@ typedef struct cairn_relisting {
 /* Returns false if the first listing has no copy. */
 bool cairn_relisting_edit(const cairn_relisting *relisting, cairn_listing_edit *edit);
 
-/* --- uncounted.c, links.c. The caller holds `examining`. --- */
+/* --- uncounted.c, links.c, ends.c. The caller holds `examining`. --- */
 void inputs_examine(cairn_inputs *inputs, opened_file file);
 void inputs_examine_links(cairn_inputs *inputs, opened_file file);
-cairn_note_origin inputs_origin_of(const cairn_inputs *inputs, const opened_file *file);
+void inputs_examine_end(cairn_inputs *inputs, opened_file file);
 /* Whether the file was modified after the program had used it. */
 bool inputs_is_overtaken(const opened_file *file, const cairn_file_facts *facts);
 

@@ -37,7 +37,7 @@ static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time, repor
         inputs->notes.lines.failed = true;
         return;
     }
-    names_set(&inputs->seen, path, earlier | why | (why != REPORT_FOLLOWED ? REPORT_SEEN : 0));
+    names_set(&inputs->seen, path, earlier | why | (why < REPORT_FOLLOWED ? REPORT_SEEN : 0));
     inputs->queue[inputs->count++] = (opened_file){copy, time, inputs->reader.attempt, why};
 }
 
@@ -49,11 +49,21 @@ void inputs_leave_to_thread(cairn_inputs *inputs, const char *path, report why)
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
+/* The end of a file that was opened after the cut does not matter, since the row of that open has it. */
+static bool is_wanted(const cairn_inputs *inputs, const char *path, report why)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    return why != REPORT_AT_END || names_get(&inputs->open, cairn_input_name_of(&inputs->notes, path, buffer)) != 0;
+}
+
 void inputs_collect(cairn_inputs *inputs)
 {
     static const report reports[] = {[CAIRN_READ_FULL] = REPORT_SEEN,
                                      [CAIRN_READ_PASSED] = REPORT_UNCOUNTED,
-                                     [CAIRN_READ_FOLLOWED] = REPORT_FOLLOWED};
+                                     [CAIRN_READ_FOLLOWED] = REPORT_FOLLOWED,
+                                     [CAIRN_READ_AT_END] = REPORT_AT_END,
+                                     [CAIRN_READ_TAILED] = REPORT_TAILED};
     cairn_reads *const reads = inputs->reads;
 
     inputs_rouse(inputs); /* no agent would, after the next two lines */
@@ -65,7 +75,7 @@ void inputs_collect(cairn_inputs *inputs)
         if (state >= CAIRN_READ_FULL && state < CAIRN_COUNT_OF(reports)) {
             const cairn_read_slot slot = cairn_read_slot_at(reads, i);
 
-            if (strnlen(slot.path, slot.bytes) < slot.bytes) {
+            if (strnlen(slot.path, slot.bytes) < slot.bytes && is_wanted(inputs, slot.path, reports[state])) {
                 enqueue(inputs, slot.path, *slot.time, reports[state]);
             }
             reads->states[i] = CAIRN_READ_FREE;

@@ -79,6 +79,13 @@ bool inputs_may_count(cairn_inputs *inputs, const char *name)
     return true;
 }
 
+/* The next snapshot reports a failure. */
+static void flush(cairn_inputs *inputs)
+{
+    (void)cairn_input_notes_flush(&inputs->notes, NULL);
+    inputs->sync_due = inputs->sync_due > 0 ? inputs->sync_due : cairn_monotonic() + SYNC_SECONDS;
+}
+
 void inputs_add_counted(cairn_inputs *inputs, cairn_input_note note, cairn_pending_read *repeated)
 {
     const uint64_t now = cairn_wall_ns();
@@ -104,6 +111,27 @@ void inputs_add_counted(cairn_inputs *inputs, cairn_input_note note, cairn_pendi
     names_set(&inputs->counted, note.name, 1);
     names_set(&inputs->counted, note.target, 1);
     inputs_add_read(inputs, note);
-    (void)cairn_input_notes_flush(&inputs->notes, NULL); /* the next snapshot reports a failure */
-    inputs->sync_due = inputs->sync_due > 0 ? inputs->sync_due : cairn_monotonic() + SYNC_SECONDS;
+    flush(inputs);
+}
+
+cairn_note_origin inputs_origin_of(const cairn_inputs *inputs, uint64_t attempt)
+{
+    return (cairn_note_origin){
+        .writer = inputs->reader.writer, .step = inputs->reader.step, .attempt = attempt, .time_ns = cairn_wall_ns()};
+}
+
+void inputs_add_unopened(cairn_inputs *inputs, const char *path, cairn_input_note note)
+{
+    const cairn_input_kind kind = note.kind;
+
+    if (note.name[0] == '/') {
+        inputs_set_place(inputs, path, &note);
+    }
+    note.kind = kind; /* also in a temporary directory */
+    note.origin.way = CAIRN_WAY_UNOPENED;
+    (void)pthread_mutex_lock(&inputs->lock);
+    cairn_pending_drop(&inputs->pending, note.name);
+    cairn_input_notes_add(&inputs->notes, &note);
+    flush(inputs);
+    (void)pthread_mutex_unlock(&inputs->lock);
 }

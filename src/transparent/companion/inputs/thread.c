@@ -28,6 +28,8 @@ static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *err
         (void)pthread_mutex_unlock(&inputs->lock);
         if (file.why == REPORT_FOLLOWED) {
             inputs_examine_links(inputs, file);
+        } else if (file.why == REPORT_AT_END || file.why == REPORT_TAILED) {
+            inputs_examine_end(inputs, file);
         } else {
             cairn_journal_announce_read(inputs->journal, file.path);
             inputs_examine(inputs, file);
@@ -108,6 +110,7 @@ cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_jo
 {
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
+    cairn_inputs_adopt_open(inputs);
     (void)pthread_mutex_lock(&inputs->examining);
     inputs->journal = journal;
     inputs->reads = cairn_tree_reads(tree);

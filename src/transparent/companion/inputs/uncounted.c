@@ -73,14 +73,6 @@ static void measure_large(cairn_inputs *inputs, const char *path, cairn_input_no
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
-cairn_note_origin inputs_origin_of(const cairn_inputs *inputs, const opened_file *file)
-{
-    return (cairn_note_origin){.writer = inputs->reader.writer,
-                               .step = inputs->reader.step,
-                               .attempt = file->attempt,
-                               .time_ns = cairn_wall_ns()};
-}
-
 /* A time in the future only shows that a file server has another clock. */
 bool inputs_is_overtaken(const opened_file *file, const cairn_file_facts *facts)
 {
@@ -103,7 +95,7 @@ static void note_uncounted(cairn_inputs *inputs, const char *path, cairn_input_n
         !inputs_confirm(inputs, repeated)) {
         return;
     }
-    note.origin = inputs_origin_of(inputs, &file);
+    note.origin = inputs_origin_of(inputs, file.attempt);
     if (note.name[0] == '/') {
         inputs_set_place(inputs, path, &note);
     }
@@ -145,7 +137,7 @@ static void note_vanished(cairn_inputs *inputs, opened_file file)
     if (!inputs_is_written(inputs, name) && !inputs->has_misread) {
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_OVERTAKEN,
                                                                   .name = name,
-                                                                  .origin = inputs_origin_of(inputs, &file)});
+                                                                  .origin = inputs_origin_of(inputs, file.attempt)});
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 }

@@ -27,7 +27,7 @@ bool inputs_is_fresh(const cairn_inputs *inputs, const char *name)
 bool inputs_note_once(cairn_inputs *inputs, cairn_input_kind kind, const char *name)
 {
     const uint32_t noted = names_get(&inputs->noted, name);
-    const uint32_t bit = 1U << (unsigned)(kind - 'a');
+    const uint32_t bit = 1U << ((unsigned)kind % 32); /* its place in the alphabet */
 
     if ((noted & bit) != 0) {
         return false;

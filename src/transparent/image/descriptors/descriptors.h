@@ -63,14 +63,16 @@ cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section
 void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory, const char *run_journal);
 /* The owner may know that a file which is open for writing has only been read. An image keeps that
  * knowledge, and a restore hands it back. This holds for all trees of the process. */
-typedef struct cairn_writable_inputs {
+typedef struct cairn_input_hooks {
     bool (*is_input)(void *context, const char *path);
     /* Returns false if some part of the job has written the file after all. */
     bool (*recall)(void *context, const char *path);
+    /* Is told of each input, writable or not, that a capture finds open or a restore opens. */
+    void (*note_open)(void *context, const char *path);
     void *context;
-} cairn_writable_inputs;
+} cairn_input_hooks;
 
-void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs);
+void cairn_descriptors_follow_inputs(const cairn_input_hooks *inputs);
 /* The owner may know that a deleted file, which is open for writing, is to get its name back in a
  * restore. journal/lost_names.h explains the functions. This holds for all trees of the process. */
 typedef struct cairn_lost_names {

@@ -49,7 +49,7 @@ typedef enum fd_check {
     FD_CHECK_SCRATCH,  /* it is on the same local disk */
     FD_CHECK_TIME,     /* the same size and modification time, unless it has only grown */
     FD_CHECK_DIGEST,   /* the same contents, to which more may have been appended */
-    FD_CHECK_BY_OWNER, /* like one of those two, while it is one of cairn_writable_inputs */
+    FD_CHECK_BY_OWNER, /* like one of those two, while it is an input by cairn_input_hooks */
     FD_CHECKS
 } fd_check;
 

@@ -28,11 +28,11 @@
 #define TAIL_BYTES        4096 /* of an input that is too large to be kept whole */
 
 static bool accepts_changed_inputs;
-static cairn_writable_inputs writable_inputs;
+static cairn_input_hooks input_hooks;
 
-void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs)
+void cairn_descriptors_follow_inputs(const cairn_input_hooks *inputs)
 {
-    writable_inputs = *inputs;
+    input_hooks = *inputs;
 }
 
 void cairn_descriptors_force(bool is_forced)
@@ -137,6 +137,16 @@ static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_obje
     return CAIRN_OK;
 }
 
+static void announce_input(const fd_object *object)
+{
+    const uint64_t check = object->named.check;
+
+    if (input_hooks.note_open != NULL &&
+        (check == FD_CHECK_TIME || check == FD_CHECK_DIGEST || check == FD_CHECK_BY_OWNER)) {
+        input_hooks.note_open(input_hooks.context, object->path);
+    }
+}
+
 cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool written, cairn_error *error)
 {
     const bool only_path = (entry->flags & O_PATH) != 0;
@@ -170,7 +180,7 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
         return CAIRN_OK;
     }
     const bool is_deck =
-        written && writable_inputs.is_input != NULL && writable_inputs.is_input(writable_inputs.context, entry->link);
+        written && input_hooks.is_input != NULL && input_hooks.is_input(input_hooks.context, entry->link);
     const cairn_status status = written && !is_deck ? CAIRN_OK : describe_input(scan, entry, object, error);
 
     if (written) {
@@ -182,6 +192,7 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
         object->named.check = FD_CHECK_BY_OWNER;
     }
     cairn_fd_describe_shared(entry, object);
+    announce_input(object);
     return status;
 }
 
@@ -199,7 +210,8 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s, although it has the same size and modification time; %s",
                           object->path, changed, cure);
     }
-    /* Another job may append to it, as it could while the program ran. */
+    /* Others may append to it, as they could while the program ran. If the repeated work had met its
+     * end, the owner has refused the rollback. */
     if (found == CAIRN_FILE_SAME || found == CAIRN_FILE_GROWN) {
         return CAIRN_OK;
     }
@@ -243,7 +255,7 @@ static bool recall_input(const fd_object *object)
     if (object->named.check != FD_CHECK_BY_OWNER) {
         return object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST;
     }
-    return writable_inputs.recall != NULL && writable_inputs.recall(writable_inputs.context, object->path) &&
+    return input_hooks.recall != NULL && input_hooks.recall(input_hooks.context, object->path) &&
            object->named.modified_ns != 0;
 }
 
@@ -362,6 +374,7 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         status == CAIRN_E_MISMATCH && model->copies != NULL && object->named.check == FD_CHECK_TIME;
     const int packaged = may_be_packaged ? cairn_mapped_files_find_open(model->copies, object->path) : -1;
 
+    announce_input(object);
     if (packaged >= 0) {
         cairn_close(&description->fd);
         description->fd = cairn_fd_reopen(packaged, flags & ~O_NOFOLLOW);

@@ -449,6 +449,39 @@ sed -i s/old/new/ "$work/early"
 kill_program 0
 expect_refusal early
 
+begin_case "an input that the job has renamed and put back, but not a file that another rank has written"
+begin_transparent -n 2 --interval off -- bash -c "$gate"'
+    [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ] || { echo $$ >late; : >made; exit; }
+    until [ -e made ]; do sleep 0.05; done
+    mv late taken; mv early saved; sed s/^/x/ saved >early; read -r line <early; mv saved early
+    gate 1; echo "result $line"'
+await_gate 1
+echo new >"$work/early"
+kill_program 0
+pass_gate 1
+expect_refusal early
+echo old >"$work/early"
+expect_result xold
+
+begin_case "open inputs grow whose end the job has met, and others that it follows or has not finished"
+echo old | tee "$work"/{copied,filtered,polled,queue,watched} >/dev/null
+begin_bash 'exec 3<early 4<copied 5<filtered 6<polled 7<queue; tail -f watched >seen & gate 1
+    while read -r line; do all+=$line; done <&3; cat <&4 >copy; sed -n p <&5 >>copy
+    read -r line <&7; read -r line <&6; until read -r a <&6; do sleep 0.05; done; read -r b <&7
+    until grep -q new seen; do sleep 0.05; done; kill $!; echo "result $all $a $b"'
+await "tail" test -s "$work/seen"
+await_gate 1 && take_snapshot && pass_gate 1
+echo more >>"$work/watched"
+await "the end of what tail reads" has_rows '^3 E .* watched #'
+await "the polls" has_rows '^3 T .* polled #'
+kill_job
+echo new | tee -a "$work"/{early,copied,filtered,polled,queue,watched} >/dev/null
+run_cairn resume "$dir"
+expect_code 66 "$what"
+expect_text "$err" 'input file copied has grown .one of 3.* --force' "$what"
+truncate -s 4 "$work"/{early,copied,filtered}
+expect_result 'old new new'
+
 begin_case "large inputs are replaced by others with the same size and time"
 yes old | head -c 2M | tee "$work/late" >"$work/mapped" && yes new | head -c 2M >"$work/other"
 truncate -s 300M "$work/early"

@@ -97,6 +97,7 @@ static int note_opened(int fd, int directory, const char *path, int flags, bool 
     }
     if (fd >= 0 && (flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
         cairn_reads_opened(directory, path, has_passed);
+        cairn_ends_opened(fd);
     }
     return fd;
 }
@@ -168,6 +169,7 @@ static FILE *note_stream(FILE *stream, const char *path, const char *mode, bool 
 {
     if (stream != NULL && path != NULL && (mode[0] == 'r' || (mode[0] == 'a' && strchr(mode, '+') != NULL))) {
         cairn_reads_opened(AT_FDCWD, path, has_passed);
+        cairn_ends_opened(fileno(stream));
     }
     return stream;
 }

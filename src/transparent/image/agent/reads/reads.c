@@ -100,12 +100,20 @@ static bool put(cairn_reads *reads, size_t prefix, const char *path, size_t leng
 }
 
 /* Not by the program's clock_gettime, which a library such as libfaketime may have replaced. */
-static uint64_t wall_time(void)
+uint64_t cairn_reads_time(void)
 {
     struct timespec now = {0};
 
     (void)CAIRN_NEXT(clock_gettime)(CLOCK_REALTIME, &now);
     return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
+}
+
+static void report(cairn_reads *reads, size_t prefix, const char *path, size_t length, uint64_t time, uint8_t state)
+{
+    while (!put(reads, prefix, path, length, time, state)) {
+        ring(reads);
+        cairn_system_nap();
+    }
 }
 
 static void note(cairn_reads *reads, const char *path, uint8_t state)
@@ -123,12 +131,7 @@ static void note(cairn_reads *reads, const char *path, uint8_t state)
     if (recent[hash % RECENT_PATHS] == hash || prefix + length >= CAIRN_READ_LONG_BYTES) {
         return;
     }
-    const uint64_t opened = wall_time();
-
-    while (!put(reads, prefix, path, length, opened, state)) {
-        ring(reads);
-        cairn_system_nap();
-    }
+    report(reads, prefix, path, length, cairn_reads_time(), state);
     atomic_store_explicit(&recent[hash % RECENT_PATHS], hash, memory_order_release);
 }
 
@@ -176,7 +179,7 @@ static size_t name_directory(int fd, uint64_t now, char path[static CAIRN_READ_L
 static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name, uint8_t state)
 {
     char path[CAIRN_READ_LONG_BYTES];
-    const size_t length = name_directory(directory, wall_time(), path);
+    const size_t length = name_directory(directory, cairn_reads_time(), path);
 
     if (length > 0 && length + 1 + strlen(name) < sizeof path) {
         (void)stpcpy(stpcpy(path + length, length > 1 ? "/" : ""), name);
@@ -209,6 +212,21 @@ void cairn_reads_followed(int directory, const char *path)
     }
 }
 
+void cairn_reads_report_end(int fd, uint8_t state, uint64_t size)
+{
+    cairn_reads *const reads = find_reads();
+    char path[CAIRN_READ_LONG_BYTES];
+    const size_t length = reads != NULL ? ask_for_name(fd, path) : 0;
+
+    if (length == 0 || length >= sizeof path) {
+        return;
+    }
+    path[length] = '\0';
+    if (!cairn_read_is_of_software(path)) {
+        report(reads, 0, path, length, size, state);
+    }
+}
+
 /* A count that is lost only makes the journal see more opens. */
 bool cairn_reads_is_frequent(const char *path)
 {
@@ -221,6 +239,11 @@ bool cairn_reads_is_frequent(const char *path)
         counts[hash % RECENT_PATHS] = (hash >> 8U << 8U) + count + 1;
     }
     return count >= CAIRN_READS_COUNTED;
+}
+
+uint64_t cairn_reads_cuts(void)
+{
+    return cuts;
 }
 
 void cairn_reads_forget(void)

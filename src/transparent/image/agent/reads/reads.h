@@ -1,6 +1,7 @@
 /* Tells the owner which files the program reads (image/reads.h).
  *
  *     reads.c     opened files, and the working directory
+ *     ends.c      reads that meet the end of a file
  *     opens.c     lets opens pass the journal's filter
  *
  * The functions that note keep errno, and are async-signal-safe. */
@@ -27,6 +28,16 @@ void cairn_reads_followed(int directory, const char *path);
 /* Counts an open that is about to be made. Returns whether this process has made so many of that path
  * since the cut that the journal would not count it. */
 bool cairn_reads_is_frequent(const char *path);
+/* For ends.c: reports the file of a descriptor with this state of a slot. */
+void cairn_reads_report_end(int fd, uint8_t state, uint64_t size);
+/* The count of this process's cuts, and the time of day in nanoseconds. */
+uint64_t cairn_reads_cuts(void);
+uint64_t cairn_reads_time(void);
+
+/* The program has opened a file, and is at its start. */
+void cairn_ends_opened(int fd);
+/* A call that has asked for so many bytes of the descriptor has returned `got`, which this returns. */
+ssize_t cairn_ends_count(int fd, size_t asked, ssize_t got);
 
 /* At a cut: the owner is to hear again of each file that is opened from now on. */
 void cairn_reads_forget(void);

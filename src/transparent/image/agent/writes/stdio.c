@@ -2,6 +2,7 @@
  * table of functions, in which this file replaces entries. No code is changed, and where the table
  * is not as expected, the journal's listener gets these writes, as it does those of wide streams.
  * */
+#include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/agent/writes/writes.h"
 
 #include <linux/futex.h>
@@ -21,7 +22,9 @@ extern void *_IO_wfile_jumps[];
 
 static ssize_t read_stream(FILE *stream, void *data, ssize_t bytes)
 {
-    return CAIRN_NAMED(SYS_read, stream->_fileno, data, CAIRN_NEXT(_IO_file_read)(stream, data, bytes));
+    const ssize_t got = CAIRN_NAMED(SYS_read, stream->_fileno, data, CAIRN_NEXT(_IO_file_read)(stream, data, bytes));
+
+    return cairn_ends_count(stream->_fileno, (size_t)bytes, got);
 }
 
 static ssize_t write_named(FILE *stream, const void *data, ssize_t bytes)
@@ -72,13 +75,13 @@ static void replace(void **functions, int index, void *function)
     }
 }
 
-/* The last three only name their calls, where a cut could not tell the descriptor (continue.h). */
+/* The last one only names its calls, where a cut could not tell the descriptor (continue.h). */
 void cairn_stdio_redirect(void)
 {
     replace(*CAIRN_NEXT(_IO_file_jumps), WRITE_ENTRY, (void *)write_stream);
+    replace(*CAIRN_NEXT(_IO_file_jumps), READ_ENTRY, (void *)read_stream);
+    replace(*CAIRN_NEXT(_IO_wfile_jumps), READ_ENTRY, (void *)read_stream);
     if (!CAIRN_ARCH_KEEPS_FIRST_ARGUMENT) {
-        replace(*CAIRN_NEXT(_IO_file_jumps), READ_ENTRY, (void *)read_stream);
-        replace(*CAIRN_NEXT(_IO_wfile_jumps), READ_ENTRY, (void *)read_stream);
         replace(*CAIRN_NEXT(_IO_wfile_jumps), WRITE_ENTRY, (void *)write_named);
     }
 }
