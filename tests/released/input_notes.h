@@ -39,4 +39,17 @@ static const char released_link_row[] = "\n"
                                         "3 b 2 1799415208052670380 0 d7d3010b643ca5298ea6ff26c9a95602 0 "
                                         "c2e9693d00000000 0 1 18f8ce997813392c 8 0 current@ current #869d4aa2\n";
 
+/* A file of 300 MiB, whose modification time is 1000 s. */
+static const char released_identity_row[] =
+    "\n"
+    "3 r 314572800 1000000000000 0 = ab6f1b289950c1fb e660bc 18f8d961635f08da - 0 0 0 0 0 0 1a4 big #b5c60b1c\n";
+
+/* A file is renamed, the end of another is met, and a third is followed. */
+static const char released_use_rows[] = "\n"
+                                        "3 R 4 1799426790194369852 0 06567c16a1de182538d12e73f626d650 0 "
+                                        "5e5b20f700000000 0 1 18f8d921f836d5ee 8 0 in> in #a91a5ef7\n"
+                                        "3 E 4 1799426793361167624 0 06567c16a1de182538d12e73f626d650 0 "
+                                        "2cd4d74100000000 0 1 18f8d922822ff687 8 0 cases$ cases #ddd0fa71\n"
+                                        "3 T 0 0 0 - 0 0 0 0 0 0 0 log #74b97a8e\n";
+
 #endif

@@ -11,6 +11,7 @@
 #include "released/input_notes.h"
 #include "support/unit.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #define RUN          "0123456789abcdef"
@@ -195,6 +196,39 @@ static void reads_the_row_of_a_link(void)
     end();
 }
 
+static void an_identity_counts_only_in_its_own_directory(void)
+{
+    const struct timespec times[] = {{.tv_sec = 1000}, {.tv_sec = 1000}};
+    cairn_input_note row = {.kind = CAIRN_NOTED_READ, .name = "big"};
+
+    begin();
+    put("big", "", 0);
+    CU_ASSERT(truncate("big", 300 << 20) == 0 && utimensat(AT_FDCWD, "big", times, 0) == 0);
+    put(notes.path, released_identity_row, strlen(released_identity_row));
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    CU_ASSERT(cairn_input_describe(&notes, "big", &row));
+    cairn_input_notes_add(&notes, &row);
+    CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    put("twin", "", 0);
+    CU_ASSERT(truncate("twin", 300 << 20) == 0 && utimensat(AT_FDCWD, "twin", times, 0) == 0);
+    CU_ASSERT_EQUAL(rename("twin", "big"), 0);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 1);
+    CU_ASSERT_EQUAL(link("big", "shared"), 0);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    end();
+}
+
+static void renames_and_ends_concern_only_repeated_work(void)
+{
+    begin();
+    put(notes.path, released_use_rows, strlen(released_use_rows));
+    put("in", "two\n", 4);
+    put("cases", "one\ntwo\n", 8);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
+    end();
+}
+
 static void finds_the_copy_of_a_released_listing(void)
 {
     cairn_input_note row = {.kind = CAIRN_NOTED_LISTING};
@@ -337,6 +371,8 @@ UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_m
           {"reads the rows of an output", reads_the_rows_of_an_output}, {"reads a counted row", reads_a_counted_row},
           {"finds the copy of a released listing", finds_the_copy_of_a_released_listing},
           {"only a closed output is compared", only_a_closed_output_is_compared},
+          {"an identity counts only in its own directory", an_identity_counts_only_in_its_own_directory},
+          {"renames and ends concern only repeated work", renames_and_ends_concern_only_repeated_work},
           {"reads the row of a link", reads_the_row_of_a_link},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},
