@@ -39,24 +39,6 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
     return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this installation of Cairn has no " COMPANION);
 }
 
-cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error)
-{
-    if (!CAIRN_HAVE_TRANSPARENT) {
-        return cairn_fail(
-            error, CAIRN_E_INVALID,
-            "--undo-files needs the file journal, which exists for Linux on x86-64 and aarch64, in a Cairn that was "
-            "built with CAIRN_TRANSPARENT=ON");
-    }
-    if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
-        return cairn_fail(error, CAIRN_E_INVALID,
-                          "--undo-files: %s names no state, so it has no snapshots; --transparent saves it, and rolls "
-                          "its files back too",
-                          program->name);
-    }
-    (void)cairn_companion_find(program->companion, NULL); /* only a host without a seccomp listener needs a tool */
-    return CAIRN_OK;
-}
-
 const char *cairn_companion_hint(const cairn_run_options *options)
 {
     char path[CAIRN_PATH_BYTES];

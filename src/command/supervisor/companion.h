@@ -9,10 +9,6 @@
 /* Whether this build and installation have --transparent; the error says why not. */
 cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error);
 
-/* Whether --undo-files can serve the program, whose kind is known. It sets program->companion, since
- * cairn-tracer lies beside that. */
-cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error);
-
 /* For the end of a message about a program without snapshots: names the option, or is "" if it is
  * missing. */
 const char *cairn_companion_hint(const cairn_run_options *options);

@@ -16,6 +16,7 @@
 #include "command/supervisor/substitute.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
+#include "command/supervisor/undo_files.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
@@ -160,12 +161,15 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
     const cairn_journal_cost journal = cairn_price_of_journal(&s->run);
     const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
 
-    if (is_finished && s->options.kind.saves_processes) {
+    if (is_finished && s->options.kind.saves_processes) { /* the journal of named state stays, for --from */
         cairn_transparent_finish(&s->run, s->output);
     }
     cairn_monitor_control_await_steps(&s->control, true);
-    if (s->options.kind.ranks_keep_journal) { /* its journal stays, for `cairn resume --from` */
-        cairn_undo_files_check_used(&s->run);
+    if (s->options.kind.ranks_keep_journal && s->options.undo_files == CAIRN_UNDO_YES &&
+        !cairn_undo_files_has_joined(&s->run)) {
+        cairn_console_print(&s->console, CAIRN_WARNING,
+                            "--undo-files had no effect: %s is not linked with a Cairn that has this option",
+                            s->options.job[0]);
     }
     const double seconds = cairn_monotonic() - s->started;
     /* A step leaves the verdict to its script, which gets the program's own status. */

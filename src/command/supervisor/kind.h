@@ -28,8 +28,8 @@ typedef struct cairn_run_kind {
     bool is_native;
 } cairn_run_kind;
 
-extern const cairn_run_kind cairn_named_run;       /* `cairn run`; all properties are false */
-extern const cairn_run_kind cairn_undo_files_run;  /* with --undo-files */
+extern const cairn_run_kind cairn_named_run;       /* named state without a journal; all are false */
+extern const cairn_run_kind cairn_undo_files_run;  /* named state with one (undo_files.h) */
 extern const cairn_run_kind cairn_transparent_run; /* with --transparent */
 extern const cairn_run_kind cairn_script_run;      /* with --script, or `cairn sbatch` */
 extern const cairn_run_kind cairn_launcher_run;    /* `cairn mpirun ...`, or the like */

@@ -39,6 +39,9 @@ typedef struct cairn_stream_options {
 } cairn_stream_options;
 
 /* A string is NULL if its option was not given. */
+/* What the options say about the files of named state (undo_files.h). */
+typedef enum cairn_undo_choice { CAIRN_UNDO_BY_DEFAULT, CAIRN_UNDO_YES, CAIRN_UNDO_NO } cairn_undo_choice;
+
 typedef struct cairn_run_options {
     /* The job. */
     const char *const *job;              /* the program and its arguments; ends with NULL */
@@ -88,6 +91,8 @@ typedef struct cairn_run_options {
     double mtbf, wait_timeout;
     uint32_t keep, trace_size;
     const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
+    cairn_undo_choice undo_files;
+    char output_option[32]; /* of the launcher: it acts on the ranks' standard output; or "" */
     bool no_copy, trace;
     bool share;
     bool close_connections;

@@ -28,6 +28,7 @@
 #include "command/supervisor/substitute.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
+#include "command/supervisor/undo_files.h"
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/long_wait.h"
@@ -99,12 +100,13 @@ static int examine(supervisor *s)
                             s->program.name, options->ranks,
                             options->kind.saves_processes ? ", or --script if it is a job script" : "");
     }
+    if (!options->kind.saves_processes &&
+        cairn_undo_files_choose(options, &s->program, &s->console, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_USAGE);
+    }
     if (options->kind.saves_processes && s->program.kind != CAIRN_PROGRAM_TRANSPARENT) {
         options->kind = cairn_named_run;
         options->restarts = 0; /* without a journal it would begin again over its own output */
-    }
-    if (options->kind.ranks_keep_journal && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
-        return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (!options->kind.is_launcher && cairn_probe_examine(options, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
@@ -568,7 +570,7 @@ static int launch_once(supervisor *s)
     }
     plan_launch(s, &plan);
     if (s->options.kind.ranks_keep_journal) { /* a relaunch repeats what the ranks print before they join */
-        cairn_output_pass_others(s->output, plan.number == 0);
+        cairn_output_pass_others(s->output, plan.number == 0 || !cairn_undo_files_has_joined(&s->run));
     }
     cairn_status status = count_launch(s, &error);
     if (status == CAIRN_OK) {

@@ -109,6 +109,9 @@ static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cai
     cairn_status status = is_branch ? inherit(run, working, inherits, error) : CAIRN_OK;
 
     status = status == CAIRN_OK ? make_directories(run, error) : status;
+    if (status == CAIRN_OK && run->record->launches == 0 && !*inherits) {
+        status = cairn_replace_file(path_of(path, run, RUNDIR_NO_CHANGES), "", 0, error);
+    }
     (void)cairn_output_served_path(path, run->options->dir, run->record->run, run->record->run);
     return status == CAIRN_OK && access(path, F_OK) != 0 ? cairn_replace_file(path, working, strlen(working), error)
                                                          : status;
@@ -149,37 +152,6 @@ cairn_status cairn_transparent_note_guess(const cairn_run_options *options, cair
     const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
 
     return status == CAIRN_OK ? cairn_replace_file(path, "", 0, error) : status;
-}
-
-cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    if (access(path_of(path, run, RUNDIR_OUTPUT), F_OK) != 0) {
-        return CAIRN_OK;
-    }
-    if (cairn_run_has_snapshots(cairn_run_facts_of(run->options->dir, run->record))) {
-        return cairn_fail(error, CAIRN_E_STATE,
-                          "%s holds a run that was started with --undo-files: resume it in the same way, use another "
-                          "--dir, or discard it with --start-over",
-                          run->options->dir);
-    }
-    char parent[CAIRN_PATH_BYTES];
-
-    remove_tree(run, cairn_path_parent(parent, path));
-    return CAIRN_OK;
-}
-
-void cairn_undo_files_check_used(const cairn_run *run)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    if (cairn_rundir_child(path, path_of(path, run, RUNDIR_OUTPUT), RUNDIR_RANK_OUTPUT, 0, NULL) == CAIRN_OK &&
-        access(path, F_OK) != 0) {
-        cairn_console_print(run->console, CAIRN_WARNING,
-                            "--undo-files had no effect: %s is not linked with a Cairn that has this option",
-                            run->options->job[0]);
-    }
 }
 
 /* Their snapshots cannot be resumed any more, and go when this run commits one. */

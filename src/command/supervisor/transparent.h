@@ -12,12 +12,6 @@
  * hint. */
 bool cairn_transparent_resumes(const cairn_run_options *options);
 
-/* For a run with neither option. CAIRN_E_STATE: it was started with --undo-files, and its setup would
- * now change the files for good. */
-cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error);
-/* After a run with --undo-files has succeeded: warns if no rank has acted on the option. */
-void cairn_undo_files_check_used(const cairn_run *run);
-
 /* Creates what is missing of the run's directory, and opens its output. */
 cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **output, cairn_error *error);
 /* Records in DIR whether a script is one on a guess. */

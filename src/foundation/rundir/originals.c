@@ -214,14 +214,23 @@ static cairn_status publish(const place *p, const struct stat *found, cairn_erro
     return access(p->own, F_OK) == 0 ? CAIRN_OK : error->status; /* another rank was faster */
 }
 
-static bool can_be_restored(const place *p)
+bool cairn_is_rehearsed_here(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
     char host[CAIRN_HOST_NAME_BYTES];
+    char own[CAIRN_HOST_NAME_BYTES];
+    const char *const rehearsal = strstr(dir, IN_PATH);
 
-    return p->host[0] == '\0' ||
-           (cairn_file_read_line(cairn_path_join(path, p->rehearsal, CAIRN_REHEARSAL_HOST), host, sizeof host) &&
-            strcmp(host, p->host) == 0);
+    if (rehearsal == NULL) {
+        return false;
+    }
+    (void)cairn_path_format(path, NULL, "%.*s" IN_PATH CAIRN_REHEARSAL_HOST, (int)(rehearsal - dir), dir);
+    return cairn_file_read_line(path, host, sizeof host) && strcmp(host, cairn_host_name(own)) == 0;
+}
+
+static bool can_be_restored(const place *p)
+{
+    return p->host[0] == '\0' || cairn_is_rehearsed_here(p->all);
 }
 
 static cairn_status save_first(const place *p, cairn_error *error)

@@ -1,4 +1,4 @@
-/* The originals of the files that a rehearsed job changes (command/cli/rehearse/unmodified).
+/* The originals of the files that a rehearsed job changes (command/cli/rehearse/files.h).
  *
  * A run whose DIR lies in a directory named CAIRN_REHEARSAL_NAME changes no path before what is
  * there, or that nothing is, has been saved in that directory. So a path without an original is as
@@ -34,9 +34,10 @@
 
 typedef enum cairn_path_change { CAIRN_PATH_WRITE, CAIRN_PATH_APPEND, CAIRN_PATH_REMOVE } cairn_path_change;
 
-/* In these four, `dir` is any absolute path in the run's DIR. Outside a rehearsal they do no I/O.
+/* In these five, `dir` is any absolute path in the run's DIR. Outside a rehearsal they do no I/O.
  * After a failure the change must not be made. */
 bool cairn_is_rehearsed(const char *dir);
+bool cairn_is_rehearsed_here(const char *dir); /* and this is the host that restores */
 /* `path` is absolute, and only its last component may be a symbolic link. */
 cairn_status cairn_originals_save(const char *dir, const char *path, cairn_path_change change, cairn_error *error);
 /* Saves both paths of a rename, and of everything in a directory that it moves. */

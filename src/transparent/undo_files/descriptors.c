@@ -92,10 +92,11 @@ void descriptors_refuse_early(const cairn_process *p)
     }
     for (size_t i = 0; i < list.count; i++) {
         if (list.items[i].buffered.kind != CAIRN_BUFFERED_NOT) {
-            files_end(p, CAIRN_EXIT_JOB_USAGE,
-                      "rank %u has opened %s for writing before MPI_Init or cairn_init, where a relaunch could "
-                      "change it without a record: open it after that call, or only for reading",
-                      p->self, list.items[i].path);
+            files_end(
+                p, CAIRN_EXIT_JOB_USAGE,
+                "rank %u has opened %s for writing before MPI_Init or cairn_init, where a relaunch could "
+                "change it without a record: open it after that call, or only for reading. " FILES_WITHOUT_JOURNAL,
+                p->self, list.items[i].path);
         }
     }
     free_list(&list);
@@ -179,7 +180,7 @@ cairn_status descriptors_save(const cairn_process *p, cairn_file_state *state, c
         if (is_hdf5_or_netcdf(file->fd)) {
             status = cairn_fail(error, CAIRN_E_STATE,
                                 "%s is an open HDF5 or netCDF file, which cannot roll back: close it before the safe "
-                                "point",
+                                "point. " FILES_WITHOUT_JOURNAL,
                                 file->path);
         } else if (!cairn_file_state_add(state, file->path, file->buffered.position)) {
             status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of open files");

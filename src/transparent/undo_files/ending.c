@@ -11,7 +11,7 @@ void files_declare_end(const cairn_process *p, int exit_status, const char *text
 {
     cairn_ending ending = {.status = exit_status};
 
-    (void)snprintf(ending.text, sizeof ending.text, "--undo-files: %.680s", text);
+    (void)snprintf(ending.text, sizeof ending.text, "%.680s", text);
     if (exit_status == CAIRN_EXIT_AGAIN || cairn_ending_write(p->dir, p->launch, &ending, NULL) != CAIRN_OK) {
         cairn_notify(CAIRN_ERROR, "%s", ending.text);
     }

@@ -7,9 +7,11 @@
 #include "protocols/snapshot/store/files.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/host/features.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/buffered.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/originals.h"
 #include "rank/runtime/modules.h"
 #include "rank/snapshot/storage/file_hooks.h"
 #include "transparent/undo_files/parts.h"
@@ -78,8 +80,7 @@ static bool record(cairn_process *p, const cairn_part_head *head, cairn_state *s
     const bool is_made = make_state(p, head->number * CAIRN_FILE_STATE_STRIDE, state, &error);
 
     if (!is_made) {
-        cairn_notify(CAIRN_WARNING, "rank %u: snapshot %" PRIu64 " not taken: --undo-files: %s", p->self, head->number,
-                     error.text);
+        cairn_notify(CAIRN_WARNING, "rank %u: snapshot %" PRIu64 " not taken: %s", p->self, head->number, error.text);
     }
     return is_made;
 }
@@ -291,8 +292,31 @@ static void finish(cairn_process *p)
     (void)output_cut();
 }
 
-/* From now on the calling thread, and the threads and processes that it starts, are recorded. A
- * failure ends the run. */
+/* From now on the calling thread, and the threads and processes that it starts, are recorded. */
+static void attach(const cairn_process *p)
+{
+    const int failure = cairn_journal_attach(journal);
+
+    if (failure != 0) {
+        files_end(p, CAIRN_EXIT_FAILURE, "rank %u: the journal cannot watch the program: %s. " FILES_WITHOUT_JOURNAL,
+                  p->self, strerror(failure));
+    }
+}
+
+/* In a rehearsal nothing rolls back, and the journal only saves the originals of the files. A rank
+ * on the rehearsal's host has that one's filter, unless a batch system has started it. */
+static void join_rehearsal(cairn_process *p)
+{
+    const bool is_watched = cairn_is_rehearsed_here(p->dir) && !cairn_feature_exists(CAIRN_FEATURE_LISTENER);
+
+    journal = worker_start(p);
+    worker_undo((cairn_journal_position){0}, 0);
+    if (!is_watched) {
+        attach(p);
+    }
+}
+
+/* A failure ends the run. */
 static void join(cairn_process *p)
 {
     static const cairn_file_hooks hooks = {.load = rollback_load,
@@ -306,23 +330,22 @@ static void join(cairn_process *p)
                                            .prune = prune,
                                            .finish = finish,
                                            .left = left};
-    cairn_error error;
 
     journal = worker_start(p);
     descriptors_refuse_early(p);
     rollback_join(p, journal);
-    const int failure = cairn_journal_attach(journal);
-
-    if (failure != 0) {
-        (void)cairn_fail_errno(&error, failure, "the journal", "watch the program");
-        files_fail(p, &error);
-    }
+    attach(p);
     p->checkpoint->files = &hooks;
 }
 
 static void joined(cairn_process *p)
 {
-    if (cairn_config_is_set(CONFIG_UNDO_FILES)) {
+    if (!cairn_config_is_set(CONFIG_UNDO_FILES)) {
+        return;
+    }
+    if (cairn_config_is_set(CONFIG_PLAN)) {
+        join_rehearsal(p);
+    } else {
         join(p);
     }
 }

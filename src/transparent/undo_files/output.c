@@ -101,7 +101,7 @@ void output_open(cairn_process *p, bool is_repeated)
     if (fstat(STDOUT_FILENO, &given) == 0 && S_ISREG(given.st_mode)) {
         files_end(p, CAIRN_EXIT_JOB_USAGE,
                   "the standard output of rank %u was redirected to a file before the rank joined the job, so it "
-                  "cannot roll back: redirect that of `cairn run` instead",
+                  "cannot roll back: redirect that of `cairn run` instead. " FILES_WITHOUT_JOURNAL,
                   p->self);
     }
     const int file = open(output.file.path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);

@@ -15,6 +15,8 @@
 #include "rank/snapshot/checkpoint_parts.h"
 #include "transparent/journal/journal.h"
 
+#define FILES_WITHOUT_JOURNAL "A new run with --no-undo-files rolls no file back" /* ends a refusal */
+
 /* --- ending.c --- */
 /* In any thread. `cairn run` prints the message, and does not relaunch. */
 _Noreturn void files_end(const cairn_process *p, int exit_status, const char *format, ...) CAIRN_PRINTF(3, 4);

@@ -107,7 +107,7 @@ _Noreturn static void relaunch_from_start(cairn_process *p)
 {
     worker_undo((cairn_journal_position){0}, 0);
     if (p->self == COORDINATOR) {
-        cairn_notify(CAIRN_NOTE, "--undo-files: the files are back at the start of the run; relaunching to repeat the "
+        cairn_notify(CAIRN_NOTE, "the files are back at the start of the run; relaunching to repeat the "
                                  "setup on them");
     }
     worker_agree(&(uint64_t){0}, 1);
@@ -124,9 +124,9 @@ static void begin_with_other_files(cairn_process *p)
 
     worker_agree(&first, 1);
     if (first == 0) {
-        if (p->self == COORDINATOR) {
+        if (p->self == COORDINATOR && launch.loaded.file_count > 0) {
             cairn_notify(CAIRN_NOTE,
-                         "--undo-files: snapshot %" PRIu64 " has no record of this run's files, so they begin as "
+                         "snapshot %" PRIu64 " has no record of this run's files, so they begin as "
                          "the program's setup leaves them",
                          launch.snapshot);
         }

@@ -57,6 +57,7 @@ static struct {
     _Atomic uint64_t clock;
     char dir[CAIRN_PATH_BYTES], local[CAIRN_PATH_BYTES], history[CAIRN_PATH_BYTES]; /* without links */
     char scratch[CAIRN_RUN_BYTES + 16]; /* the name of Open MPI's directories (launcher/scratch.c) */
+    char no_changes[CAIRN_PATH_BYTES];  /* RUNDIR_NO_CHANGES */
     double notice_interval;
     executor linked;  /* has the program's descriptors */
     executor apart;   /* has the journal's */
@@ -190,6 +191,17 @@ static bool is_exempt(void *context, const char *path)
            strstr(path, worker.scratch) != NULL;
 }
 
+/* From here on, a branch in this working directory could spoil a file of the run. */
+static void note_change(void *context, const char *path, cairn_change_kind kind, uint64_t end)
+{
+    static atomic_bool is_noted;
+
+    (void)context, (void)path, (void)kind, (void)end;
+    if (!atomic_exchange(&is_noted, true)) {
+        (void)unlink(worker.no_changes);
+    }
+}
+
 /* ---------------------------------------------------------------- the start */
 
 /* The last component need not exist yet. An empty path stays empty. */
@@ -221,7 +233,7 @@ static void set_apart(task *t)
     const cairn_status status = cairn_journal_set_apart(worker.journal, &t->error);
 
     if (status == CAIRN_E_STATE) {
-        (void)snprintf(text, sizeof text, "%s, so --undo-files releases the program's fcntl locks: use flock",
+        (void)snprintf(text, sizeof text, "%s, so the journal releases the program's fcntl locks: use flock",
                        t->error.text);
         if (cairn_launcher_numbers_read().local_rank == 0) {
             warn(NULL, text);
@@ -248,6 +260,7 @@ cairn_journal *worker_start(cairn_process *p)
                                            .warn = warn,
                                            .progress = progress,
                                            .is_exempt = is_exempt,
+                                           .before_change = note_change,
                                            .is_stopping = is_stopping,
                                            .watches_itself = true};
     cairn_error error;
@@ -261,6 +274,7 @@ cairn_journal *worker_start(cairn_process *p)
         resolve(worker.local, cairn_store_local_root(local, p->checkpoint->local, p->run));
     }
     if (cairn_rundir_of_run(directory, p->dir, p->run, RUNDIR_JOURNAL, &error) != CAIRN_OK ||
+        cairn_rundir_of_run(worker.no_changes, p->dir, p->run, RUNDIR_NO_CHANGES, &error) != CAIRN_OK ||
         cairn_rundir_path(unclaimed, p->dir, RUNDIR_UNCLAIMED, &error) != CAIRN_OK ||
         cairn_journal_open(&worker.journal, &options, &error) != CAIRN_OK) {
         files_fail(p, &error);

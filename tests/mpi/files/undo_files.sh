@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# --undo-files: after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
+# By default, after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"
 writer=("$tools/layer_writer" 100)
@@ -17,9 +17,11 @@ expect_code 85 "a stop"
 expect_text "$err" "leaves early" "what a stopped program prints"
 run "$cairn" verify "$PWD.dir"
 expect_code 0 "verify"
-run "$cairn" run -n 2 --dir "$PWD.dir" -- "${writer[@]}"
-expect_code 2 "a resume without the option"
-expect_text "$err" "was started with --undo-files" "a resume without the option"
+run "$cairn" run -n 2 --dir "$PWD.dir" --no-undo-files -- "${writer[@]}"
+expect_code 2 "a resume without the journal"
+expect_text "$err" "holds a run whose files roll back" "a resume without the journal"
+run "$cairn" run -n 2 --dir "$PWD.dir" --spares 1 -- "${writer[@]}"
+expect_code 2 "a resume with spares"
 
 cp -p series.1 "$room/series.1" && echo "a note" >>series.1
 undoing -- "${writer[@]}"
@@ -32,10 +34,20 @@ EVENTS=kill@setup,kill@restored, undoing -- "${writer[@]}"
 expect_restarts 2 "kills in the repeated setup"
 expect_same plain "a stop, and kills in the repeated setup"
 
+# The upgrade step: a program that the journal refuses runs without it, and its run stays so.
+enter without
+undoing -- "${writer[@]}" early
+expect_code 3 "a file that is opened before MPI_Init"
+expect_text "$err" "with --no-undo-files" "a file that is opened before MPI_Init"
+EVENTS=stop@20, undoing --no-undo-files -- "${writer[@]}" early
+expect_code 85 "--no-undo-files"
+undoing -- "${writer[@]}" early
+expect_code 0 "a run that began without a journal"
+
 # The journal saves and rolls back what a repeated setup writes, which takes long on a slow disk.
 enter slow
 EVENTS=stop@20, undoing -- "${writer[@]}"
-begin_gated '*after.0' "$cairn" run --undo-files --quiet -n 2 --dir "$PWD.dir" --interval 0 -- "${writer[@]}"
+begin_gated '*after.0' "$cairn" run --quiet -n 2 --dir "$PWD.dir" --interval 0 -- "${writer[@]}"
 until_true 30 test -x "$room/gate" || fail "the rollback does not open the file"
 nap 2.1 # a rank that takes this long to its first safe point gets a warning
 open_gate
@@ -46,7 +58,7 @@ expect_no_text "$err" "warning" "a slow rollback"
 enter long
 EVENTS=stop@20, undoing -- "${writer[@]}"
 LEAP_AT='*/journal/undo-2-*' LD_PRELOAD=$tools/preload_leap.so \
-    run "$cairn" run --undo-files -n 2 --dir "$PWD.dir" -- "${writer[@]}"
+    run "$cairn" run -n 2 --dir "$PWD.dir" -- "${writer[@]}"
 expect_code 0 "a long rollback"
 expect_text "$err" "rolling back files: [0-9]+%" "a long rollback"
 report

@@ -57,7 +57,6 @@ cd "$room/run" || exit
 diff -r "$room/short" . >"$room/diff" || fail "the branch has changed the files of its source"
 
 run "$cairn" run --dir "$PWD.dir" --from "$PWD.dir" --interval 0.03 --kill 1@85% -- "$writer" 60
-expect_text "$PWD.dir/invocation.json" '"undo-files"' "the option of the snapshot is remembered"
 expect_text "$err" "restarted from snapshot .*step 39" "the final snapshot"
 take_exact_output
 expect_same plain "an extended run"

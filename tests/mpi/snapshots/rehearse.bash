@@ -6,7 +6,8 @@ mkdir "$room/work" && cd "$room/work" || exit 1
 walk=$tools/program_walk
 
 expect_no_litter() {
-    ! compgen -G 'rehearsal-*' >/dev/null && ! compgen -G 'cairn-*' >/dev/null || fail "$1: left behind: $(ls)"
+    ! compgen -G 'rehearsal-*' >/dev/null && ! compgen -G 'cairn-*' >/dev/null && [ ! -e .cairn.rehearsal ] ||
+        fail "$1: left behind: $(ls)"
 }
 
 # rehearses STATUS WHAT ARGUMENTS...

@@ -19,6 +19,14 @@ rehearses 5 'an I/O error in the restart' -- \
     sh -c 'case $CAIRN_DIR in */restart-*) exit 74 ;; esac; exec "$0" 10' "$walk"
 expect_text "$err" 'no result: the restarted run has failed with exit status 74' 'an I/O error in the restart'
 
+# The wrapper writes before the program has joined the job, and after its end.
+echo mine | tee before >after
+# shellcheck disable=SC2016 # for the inner shell
+rehearses 0 'files' -- sh -c 'echo lost | tee before >new; "$0" 10; s=$?; rm -f after; exit $s' "$walk"
+rehearses 5 'files of a job without named state' -- sh -c 'echo lost >>before'
+[ "$(cat before after)" = $'mine\nmine' ] && [ ! -e new ] || fail "the files were not put back: $(head ./*)"
+rm -f before after new
+
 rehearses 1 'a forgotten array' -- "$walk" 10 no-velocity
 expect_text "$out" '^  position, at step . after a restart from step .: 12 of 12 elements, on 2 of 2 ranks$' 'an array'
 expect_text "$out" '^    rank 0: position\[0\] is [0-9]+ instead of [0-9]+$' 'an array'

@@ -29,7 +29,8 @@ run "$cairn" rehearse sh "$room/wrapper"
 expect_text "$err" 'no result: too few steps' 'a wrapper without -n and --'
 
 begin "$cairn" rehearse -n 2 --until 1000000 -- "$walk" 10000000 slow
-until_true 20 compgen -G 'rehearsal-*/first/snapshots/*/snapshot.h5' || give_up 'the rehearsal does not begin'
+until_true 20 compgen -G '.cairn.rehearsal/runs/first/snapshots/*/snapshot.h5' ||
+    give_up 'the rehearsal does not begin'
 kill -TERM "$pid"
 finish
 expect_code 143 'a signal'

@@ -1,6 +1,6 @@
 /* `cairn rehearse`: its options, which include those of `cairn run`, and its help. */
 #include "command/cli/cli.h"
-#include "command/cli/rehearse/unmodified/unmodified.h"
+#include "command/cli/rehearse/rehearse.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/linked.h"
 #include "foundation/base/array.h"
@@ -62,7 +62,7 @@ const cairn_usage cairn_rehearse_usage = {
         "Run COMMAND three times, and kill and resume it in the second run. Then compare the exit status, standard "
         "output and files, except for timings. The files that it changes are put back after each run.\n"
         "A JOB with named state is restarted from two snapshots instead, and that state is compared bit by bit, which "
-        "finds what the program has forgotten to name. It starts up to four times, and its files are NOT put back. "
+        "finds what the program has forgotten to name. Its files are put back too. "
         "With -n, a script or a serial program is taken for such a job, unless you give --transparent.",
     .rows = rows,
     .notes = "The options of `cairn run` are accepted too. Those for intervals, failures and resuming do not apply. "
@@ -120,7 +120,7 @@ static void choose_passed(rehearse_settings *settings)
                                       "undo-files", "new-lines", "all-lines"))) {
             (void)cairn_text_append(unused, sizeof unused, " --%.*s", (int)strcspn(item, "="), item);
         } else if (!has_name(item, CAIRN_ARGV("at", "until", "time", "restart-ranks", "ignore", "ignore-lines",
-                                              "keep-files", "json", "dir", "quiet"))) {
+                                              "keep-files", "json", "no-undo-files", "dir", "quiet"))) {
             cairn_strings_add(&settings->passed, "%s", item);
         }
     }
@@ -222,7 +222,6 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
     }
     settings->run.run.job = (const char *const *)argv + optind;
     if (settings->restore) {
-        settings->is_unmodified = true;
         return optind < argc || settings->json ? REFUSE("--restore takes no command, and prints no JSON")
                                                : RUN_CONTINUE;
     }
@@ -253,11 +252,6 @@ int cairn_cli_rehearse(int argc, char **argv)
         status = VERDICT_UNKNOWN;
     }
     if (status == RUN_CONTINUE) {
-        status = settings.is_unmodified ? rehearse_unmodified(&settings) : rehearse(&settings);
-    }
-    if (status == VERDICT_NAMES_STATE) {
-        fprintf(stderr, "cairn: rehearse: the job names its state, so that is compared instead, and from now on its "
-                        "files are not put back\n");
         status = rehearse(&settings);
     }
     regfree(&settings.ignored_lines);

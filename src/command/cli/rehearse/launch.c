@@ -6,11 +6,18 @@
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <sys/wait.h>
 #include <unistd.h>
+
+#define POLL_SECONDS 0.01
+#define PLAN_BYTES   256
 
 static volatile sig_atomic_t running; /* the pid of the current `cairn run`, or 0 */
 static volatile sig_atomic_t caught;
@@ -54,6 +61,28 @@ int rehearse_await(pid_t child)
     return status;
 }
 
+bool rehearse_has_ended(pid_t child)
+{
+    siginfo_t end = {0};
+
+    return waitid(P_PID, (id_t)child, &end, WEXITED | WNOHANG | WNOWAIT) != 0 || end.si_pid != 0;
+}
+
+void rehearse_end_orphans(void)
+{
+    for (bool has_killed = true; has_killed;) {
+        cairn_pids children = {0};
+
+        has_killed = false;
+        (void)cairn_add_children(&children, getpid(), getpid());
+        for (size_t i = 0; i < children.count; i++) {
+            has_killed =
+                (kill(children.items[i], SIGKILL) == 0 && cairn_child_wait(children.items[i]) >= 0) || has_killed;
+        }
+        free(children.items);
+    }
+}
+
 const char *rehearse_parent(char parent[CAIRN_PATH_BYTES], const rehearse_settings *settings)
 {
     const char *const given = settings->run.run.dir != NULL ? settings->run.run.dir : cairn_config_text(CONFIG_DIR);
@@ -72,8 +101,8 @@ static void build_command(const rehearsal *r, const trial *t, cairn_strings *wor
 {
     const rehearse_settings *const settings = r->settings;
 
-    for (const char *const *word =
-             CAIRN_ARGV("cairn", "run", "--quiet", "--interval=off", "--keep=1000000", "--restarts=0", "--grace=0");
+    for (const char *const *word = CAIRN_ARGV("cairn", "run", "--quiet", "--interval=off", "--keep=1000000",
+                                              "--restarts=0", "--grace=0", "--no-undo-files");
          *word != NULL; word++) {
         cairn_strings_add(words, "%s", *word);
     }
@@ -122,35 +151,67 @@ static cairn_status create_log(const trial *t, const char *extension, int *fd, c
     return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
 }
 
+static void format_plan(char text[static PLAN_BYTES], const trial_plan *plan)
+{
+    (void)snprintf(text, PLAN_BYTES, "%s=%" PRIu64 " %g %" PRIu64, cairn_config_name(CONFIG_PLAN), plan->points,
+                   plan->seconds, plan->from);
+    for (size_t i = 0; i < plan->step_count; i++) {
+        (void)cairn_text_append(text, PLAN_BYTES, " %" PRIu64, plan->steps[i]);
+    }
+}
+
+/* Runs the child to its end. None of its processes is left. */
+static cairn_status run_watched(const rehearsal *r, trial *t, cairn_child *child, cairn_error *error)
+{
+    file_watch *watch = NULL;
+    pid_t pid = 0;
+
+    if (file_watch_begin(r, child, &watch, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_status status = cairn_child_start(child, &pid, error);
+
+    while (status == CAIRN_OK && caught == 0 && !rehearse_has_ended(pid)) {
+        cairn_sleep(POLL_SECONDS);
+        status = file_watch_check(watch, error);
+    }
+    if (pid > 0 && status != CAIRN_OK) { /* the supervisor's own writes wait too */
+        (void)kill(pid, SIGKILL);
+    }
+    if (pid > 0) {
+        t->exit_status = rehearse_await(pid);
+    }
+    file_watch_end(watch);
+    rehearse_end_orphans();
+    return status;
+}
+
 static cairn_status execute(const rehearsal *r, trial *t, const cairn_strings *words, cairn_error *error)
 {
-    char plan[sizeof t->plan + 32];
+    char plan[PLAN_BYTES];
     char renumber[64];
     int output = -1;
     int errors = -1;
-    pid_t pid = 0;
     cairn_status status = create_log(t, "out", &output, error);
 
     status = status == CAIRN_OK ? create_log(t, "err", &errors, error) : status;
-    (void)snprintf(plan, sizeof plan, "%s=%s", cairn_config_name(CONFIG_PLAN), t->plan);
+    format_plan(plan, &t->plan);
     /* A restart that begins at an earlier step gets a verdict of the rehearsal's own. */
     (void)snprintf(renumber, sizeof renumber, "%s=1", cairn_config_name(CONFIG_RENUMBER_STEPS));
-    const cairn_child child = {.program = "/proc/self/exe",
-                               .argv = (const char *const *)words->items,
-                               .env =
-                                   CAIRN_ARGV(plan, renumber, cairn_config_name(CONFIG_FINAL_SNAPSHOT),
-                                              cairn_config_name(CONFIG_FINAL_FROM), cairn_config_name(CONFIG_COPIES)),
-                               .fds = {{STDOUT_FILENO, output},
-                                       {STDERR_FILENO, errors},
-                                       /* Nobody would see a prompt. */
-                                       {STDIN_FILENO, isatty(STDIN_FILENO) ? CAIRN_CHILD_NULL : STDIN_FILENO}},
-                               .death_signal = SIGTERM};
+    cairn_child child = {.program = "/proc/self/exe",
+                         .argv = (const char *const *)words->items,
+                         .env = CAIRN_ARGV(plan, renumber, cairn_config_name(CONFIG_FINAL_SNAPSHOT),
+                                           cairn_config_name(CONFIG_FINAL_FROM), cairn_config_name(CONFIG_COPIES)),
+                         .fds = {{STDOUT_FILENO, output},
+                                 {STDERR_FILENO, errors},
+                                 /* Nobody would see a prompt. */
+                                 {STDIN_FILENO, isatty(STDIN_FILENO) ? CAIRN_CHILD_NULL : STDIN_FILENO}},
+                         .death_signal = SIGTERM};
 
     /* Each run reads a file from the same place. `cairn run` copies a pipe without consuming it. */
     (void)lseek(STDIN_FILENO, r->input_offset, SEEK_SET);
-    status = status == CAIRN_OK ? cairn_child_start(&child, &pid, error) : status;
     if (status == CAIRN_OK) {
-        t->exit_status = rehearse_await(pid);
+        status = run_watched(r, t, &child, error);
         rehearse_read_last_lines(errors, t->errors, sizeof t->errors);
     }
     cairn_close(&output);

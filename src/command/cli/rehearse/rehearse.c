@@ -8,21 +8,24 @@
  * the error may show only at every second step after it. Four steps cover that for three buffers
  * too.
  *
+ * Both undisturbed runs begin with the user's files. A restart finds those of the run before it.
+ *
  * Event style has no steps, so all runs go to the end, and their final snapshots are compared. */
 #include "command/cli/rehearse/rehearse.h"
 
+#include "command/cli/rehearse/files.h"
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <unistd.h>
 
 #define POINTS_DEFAULT  1000
 #define SECONDS_DEFAULT 5.0
-#define NEIGHBOURS      4
 #define NEVER           (NO_STEP - 1)
 
 /* The snapshots of the second run that restarts begin from and are compared with. */
@@ -75,8 +78,7 @@ static bool has_failed(const trial *t)
 
 static bool has_final(const trial *t)
 {
-    return t->takes_final && t->exit_status == CAIRN_EXIT_OK && t->count > 0 &&
-           strstr(t->errors, "NO FINAL SNAPSHOT") == NULL;
+    return t->takes_final && t->exit_status == CAIRN_EXIT_OK && t->count > 0 && cairn_rundir_has(t->dir, RUNDIR_FINAL);
 }
 
 static const cairn_commit *newest(const trial *t)
@@ -156,10 +158,12 @@ static bool run_first(rehearsal *r, trial *t)
     const bool has_until = settings->until != NO_STEP;
 
     *t = (trial){.name = "first", .takes_final = !settings->run.run.no_copy && !cairn_config_flag(CONFIG_NO_COPY)};
-    (void)snprintf(t->plan, sizeof t->plan, "%d %g %" PRIu64 " 0 %" PRIu64,
-                   has_until || settings->seconds > 0.0 ? 0 : POINTS_DEFAULT, has_until ? 0.0 : time_limit(r),
-                   settings->at != NO_STEP ? settings->at : 0, has_until ? settings->until : NEVER);
-    announce(r, "first undisturbed run. The program starts up to four times, and writes its files each time");
+    t->plan = (trial_plan){.points = has_until || settings->seconds > 0.0 ? 0 : POINTS_DEFAULT,
+                           .seconds = has_until ? 0.0 : time_limit(r),
+                           .from = settings->at != NO_STEP ? settings->at : 0,
+                           .steps = {0, has_until ? settings->until : NEVER},
+                           .step_count = 2};
+    announce(r, "first undisturbed run. The files that the job changes are put back afterwards");
     if (!run_trial(r, t)) {
         return false;
     }
@@ -207,15 +211,14 @@ static bool run_second(rehearsal *r, const trial *first, trial *t, references *c
 
     *t = (trial){.name = "second", .takes_final = r->until == NO_STEP};
     if (r->until == NO_STEP) {
-        (void)snprintf(t->plan, sizeof t->plan, "0 0 0 %" PRIu64, NEVER);
+        t->plan = (trial_plan){.steps = {NEVER}, .step_count = 1};
         announce(r, "second undisturbed run, to the end");
     } else if (at >= r->until || (at == begin && r->settings->at == NO_STEP)) {
         return conclude(r, VERDICT_UNKNOWN, "too few steps: the safe points are those from %" PRIu64 " to %" PRIu64,
                         begin, r->until);
     } else {
-        (void)snprintf(t->plan, sizeof t->plan, "0 0 0");
         for (int i = 0; i <= NEIGHBOURS; i++) {
-            (void)cairn_text_append(t->plan, sizeof t->plan, " %" PRIu64, i < NEIGHBOURS ? at : r->until);
+            t->plan.steps[t->plan.step_count++] = i < NEIGHBOURS ? at : r->until;
         }
         announce(r, "second undisturbed run, to step %" PRIu64, r->until);
     }
@@ -297,12 +300,12 @@ static bool restart(rehearsal *r, const trial *second, const references *chosen,
                .from = cairn_store_snapshot_path(path, second->dir, origin->number)};
 
     if (r->until == NO_STEP) { /* a wrong restart may never end */
-        (void)snprintf(t.plan, sizeof t.plan, "0 %g 0 %" PRIu64, 10 * time_limit(r), NEVER);
+        t.plan = (trial_plan){.seconds = 10 * time_limit(r), .steps = {NEVER}, .step_count = 1};
         announce(r, "restart from snapshot %" PRIu64, origin->number);
     } else {
-        (void)snprintf(t.plan, sizeof t.plan, "0 0 0 0");
+        t.plan = (trial_plan){.steps = {0}, .step_count = 1};
         for (size_t i = from + 1; i < chosen->count; i++) {
-            (void)cairn_text_append(t.plan, sizeof t.plan, " %" PRIu64, chosen->at[i]->step);
+            t.plan.steps[t.plan.step_count++] = chosen->at[i]->step;
         }
         announce(r, "restart from step %" PRIu64, origin->step);
     }
@@ -343,47 +346,34 @@ static void run_restarts(rehearsal *r, const trial *second, const references *ch
 
 /* ---------------------------------------------------------------- the whole */
 
-static bool make_directory(rehearsal *r)
+/* Other hosts may cache what they know of the files, before and after. */
+static bool put_files_back(rehearsal *r)
 {
-    char parent[CAIRN_PATH_BYTES];
+    const double cache_seconds = cairn_fs_cache_seconds(r->session);
     cairn_error error;
 
-    (void)cairn_path_join(r->dir, rehearse_parent(parent, r->settings), "rehearsal-XXXXXX");
-    return mkdtemp(r->dir) != NULL ||
-           succeeds(r, cairn_fail_errno(&error, errno, parent, "create a directory in it"), &error);
+    cairn_sleep(cache_seconds);
+    const cairn_status status = job_files_restore(r->session, &error);
+
+    cairn_sleep(cache_seconds);
+    return succeeds(r, status, &error);
 }
 
-int rehearse(const rehearse_settings *settings)
+void rehearse_named(rehearsal *r)
 {
-    rehearsal r = {.settings = settings,
-                   .input_offset = lseek(STDIN_FILENO, 0, SEEK_CUR),
-                   .verdict = VERDICT_UNKNOWN,
-                   .until = NO_STEP};
     references chosen = {0};
     trial first = {0};
     trial second = {0};
     cairn_error error;
 
-    rehearse_catch_signals();
-    if (!make_directory(&r)) {
-        return rehearse_report(&r);
+    if (!succeeds(r, cairn_make_directories(cairn_path_join(r->dir, r->session, "runs"), &error), &error)) {
+        return;
     }
-    const bool is_repeatable = run_first(&r, &first) && run_second(&r, &first, &second, &chosen);
+    const bool is_repeatable = run_first(r, &first) && put_files_back(r) && run_second(r, &first, &second, &chosen);
 
-    trial_free(&r, &first);
+    trial_free(r, &first);
     if (is_repeatable) {
-        run_restarts(&r, &second, &chosen);
+        run_restarts(r, &second, &chosen);
     }
-    trial_free(&r, &second);
-    if (settings->keep_files) {
-        fprintf(stderr, "cairn: rehearse: the runs' snapshots and output are in %s\n", r.dir);
-    } else if (cairn_remove_tree(r.dir, &error) != CAIRN_OK) {
-        (void)cairn_cli_fail("rehearse", &error);
-    }
-    const int status = rehearse_report(&r);
-
-    free(r.changes.items);
-    free(r.differences.items);
-    return rehearse_caught_signal() != 0 && r.verdict == VERDICT_UNKNOWN ? SIGNAL_STATUS + rehearse_caught_signal()
-                                                                         : status;
+    trial_free(r, &second);
 }

@@ -1,10 +1,13 @@
 /* `cairn rehearse` runs a program with named state several times, each time by `cairn run` with a
  * plan of snapshots (rank/snapshot/rehearsal.c), and compares the snapshots of equal steps.
  *
+ *   files.c     takes a run's results, and puts the user's files back
+ *   watch.c     saves those files before a run changes them
  *   launch.c    one run, and its snapshots
  *   compare.c   the named state of two snapshots
  *   report.c    the result, as text or JSON
  *   rehearse.c  which runs there are, and what is compared
+ *   session.c   the directory and the process of every rehearsal
  *   command.c   the options and the help
  *
  * unmodified/ rehearses all other jobs. */
@@ -13,11 +16,13 @@
 
 #include "command/cli/common.h"
 #include "command/cli/run/settings.h"
+#include "foundation/os/child.h"
 
 #include <regex.h>
 
 #define SIGNAL_STATUS 128
 #define NO_STEP       UINT64_MAX /* of event style, and of an option that was not given */
+#define NEIGHBOURS    4          /* the steps in the middle at which a run takes snapshots */
 #define RESTARTS_MAX  2          /* from neighbouring steps, for buffers that alternate */
 
 /* The exit statuses. */
@@ -26,9 +31,9 @@ typedef enum verdict {
     VERDICT_DIFFERS = 1,
     VERDICT_UNREPEATABLE = 4,
     VERDICT_UNKNOWN = 5,
-    VERDICT_UNFINISHED = 6, /* these two are for unmodified jobs */
+    VERDICT_UNFINISHED = 6, /* this is for unmodified jobs */
     VERDICT_UNRESTORED = 7,
-    VERDICT_NAMES_STATE = 8 /* is never reported: the rehearsal for named state follows */
+    VERDICT_NAMES_STATE = 8 /* is never reported: the verdict is that on the named state */
 } verdict;
 
 typedef struct rehearse_settings {
@@ -66,7 +71,8 @@ typedef struct state_results {
 
 typedef struct rehearsal {
     const rehearse_settings *settings;
-    char dir[CAIRN_PATH_BYTES]; /* of all its runs */
+    const char *session;        /* the directory with the originals of the user's files */
+    char dir[CAIRN_PATH_BYTES]; /* of all its runs, in that one */
     off_t input_offset;
 
     verdict verdict;
@@ -79,10 +85,29 @@ typedef struct rehearsal {
     state_results differences;
 } rehearsal;
 
+/* --- watch.c --- */
+typedef struct file_watch file_watch;
+
+/* Sets the child up so that it and its descendants change no file whose original is not saved.
+ * *out is NULL if the job needs no watch. */
+cairn_status file_watch_begin(const rehearsal *r, cairn_child *child, file_watch **out, cairn_error *error);
+/* Fails once a file could not be saved. The job then waits for ever. These two accept NULL. */
+cairn_status file_watch_check(const file_watch *watch, cairn_error *error);
+void file_watch_end(file_watch *watch);
+
 /* --- launch.c --- */
+/* The snapshots that a run takes, and where it stops (rank/snapshot/rehearsal.c). */
+typedef struct trial_plan {
+    uint64_t points; /* it stops after so many safe points, */
+    double seconds;  /* or after this time; 0: no such limit */
+    uint64_t from;   /* the step from which these count */
+    uint64_t steps[NEIGHBOURS + 2];
+    size_t step_count;
+} trial_plan;
+
 typedef struct trial {
     const char *name; /* of its directory */
-    char plan[200];
+    trial_plan plan;
     bool takes_final;
     const char *from; /* a snapshot, or NULL */
 
@@ -100,6 +125,10 @@ void rehearse_catch_signals(void);
 int rehearse_caught_signal(void); /* 0: none */
 /* As cairn_child_wait. A caught signal reaches the child as SIGTERM. */
 int rehearse_await(pid_t child);
+/* It leaves the child to be waited for. */
+bool rehearse_has_ended(pid_t child);
+/* This process adopts what the job leaves behind, which must not write to restored files. */
+void rehearse_end_orphans(void);
 void rehearse_read_last_lines(int fd, char *text, size_t capacity);
 /* Writes and returns where a rehearsal has its directory: beside --dir, which all hosts reach. */
 const char *rehearse_parent(char parent[CAIRN_PATH_BYTES], const rehearse_settings *settings);
@@ -125,6 +154,11 @@ const char *rehearse_verdict_name(verdict result);
 int rehearse_report(const rehearsal *r);
 
 /* --- rehearse.c --- */
+/* Sets the verdict. The caller puts the files back, and frees the two lists. */
+void rehearse_named(rehearsal *r);
+
+/* --- session.c --- */
+/* Also carries out --restore. Returns the exit status. */
 int rehearse(const rehearse_settings *settings);
 
 #endif

@@ -296,9 +296,10 @@ static bool has_option_for_ranks(const run_settings *settings)
     const cairn_run_options *const options = &settings->run;
     bool has = options->ranks > 0;
 
-    for (const char *const *name = CAIRN_ARGV("transparent", "script", "undo-files", "mpi", "hostfile", "launcher",
-                                              "mpirun-args", "srun-args", "copies", "survive", "resume-with",
-                                              "hang-timeout", "final-snapshot", "from", "from-finished", "take-over");
+    for (const char *const *name =
+             CAIRN_ARGV("transparent", "script", "undo-files", "no-undo-files", "mpi", "hostfile", "launcher",
+                        "mpirun-args", "srun-args", "copies", "survive", "resume-with", "hang-timeout",
+                        "final-snapshot", "from", "from-finished", "take-over");
          *name != NULL; name++) {
         has = has || cairn_strings_find(&settings->given, *name) != NULL;
     }

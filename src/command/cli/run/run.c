@@ -52,9 +52,8 @@ typedef struct command_line {
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_strings resumed_job;
-    cairn_origin origin;
     run_mode mode;
-    bool implies_undo_files, implies_script;
+    bool implies_script;
 } command_line;
 
 static bool is_one_of(const char *word, const char *const *words)
@@ -110,10 +109,7 @@ static cairn_run_kind kind_of(const run_settings *settings)
     if (settings->script) {
         return cairn_script_run;
     }
-    if (settings->transparent) { /* that includes --undo-files */
-        return cairn_transparent_run;
-    }
-    return settings->undo_files ? cairn_undo_files_run : cairn_named_run;
+    return settings->transparent ? cairn_transparent_run : cairn_named_run;
 }
 
 /* Only the supervisor's survey finds the number of ranks of a new run. */
@@ -197,8 +193,11 @@ static int resolve_own_restart(command_line *line)
     cairn_run_options *const options = &line->settings.run;
 
     if (!options->kind.saves_processes) {
-        if (options->own_restart && options->kind.has_journal) {
+        if (options->own_restart && options->undo_files == CAIRN_UNDO_YES) {
             return REFUSE("--own-restart rolls no file back, and --undo-files does: choose one");
+        }
+        if (options->own_restart) {
+            options->undo_files = CAIRN_UNDO_NO;
         }
         options->own_restart = false;
         return CONTINUE;
@@ -253,35 +252,19 @@ static int resolve_from(command_line *line)
                                : CONTINUE;
 }
 
-/* A rehearsal restarts over its own files, and does not roll them back. */
-static int follow_origin(command_line *line)
-{
-    cairn_run_options *const options = &line->settings.run;
-
-    line->origin = cairn_origin_of(options);
-    line->implies_undo_files =
-        line->origin.undo_files && !options->kind.has_journal && !cairn_config_is_set(CONFIG_PLAN);
-    if (line->implies_undo_files) {
-        options->kind = cairn_undo_files_run;
-        fprintf(stderr, "cairn: %s: the snapshot was taken with --undo-files, so this run has that option too\n",
-                line->settings.usage->name);
-    }
-    return CONTINUE;
-}
-
 /* In an allocation the user has chosen the number, as that of its tasks. */
 static int choose_ranks(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
-    const cairn_origin *const origin = &line->origin;
+    const cairn_origin origin = cairn_origin_of(options);
 
     if (options->allocation.nodes.count > 0) {
         options->ranks = options->allocation.ranks;
         return CONTINUE;
     }
-    options->ranks = origin->ranks > 0 ? origin->ranks : options->cores;
-    options->has_rank_per_core = origin->ranks == 0;
-    return origin->was_allocated && options->hostfile == NULL && options->ranks > options->cores
+    options->ranks = origin.ranks > 0 ? origin.ranks : options->cores;
+    options->has_rank_per_core = origin.ranks == 0;
+    return origin.was_allocated && options->hostfile == NULL && options->ranks > options->cores
                ? REFUSE("the snapshot has %u ranks from a batch job's allocation, and this is none: give -n",
                         options->ranks)
                : CONTINUE;
@@ -358,56 +341,56 @@ static int check_snapshots(command_line *line)
     return CONTINUE;
 }
 
-/* Returns an option of the launcher that acts on the ranks' standard streams, or NULL. */
-static const char *find_stream_option(char *const *arguments)
+/* Finds an option of the launcher that acts on the ranks' standard output, or with `or_input` on
+ * their input. Its name is "" if there is none. */
+static void find_stream_option(const cairn_run_options *options, bool or_input, char *found, size_t capacity)
 {
-    static const char *const names[] = {
-        "output", "output-filename", "tag-output",      "timestamp-output", "xml", "xterm", "stdin", "label",
-        "input",  "prepend-rank",    "prepend-pattern", "outfile-pattern",  NULL};
+    static const char *const of_output[] = {
+        "output", "output-filename", "tag-output",      "timestamp-output", "xml", "xterm",
+        "label",  "prepend-rank",    "prepend-pattern", "outfile-pattern",  NULL};
+    char **const arguments =
+        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
     char name[32];
 
-    for (; arguments != NULL && *arguments != NULL; arguments++) {
-        const char *const word = *arguments + strspn(*arguments, "-");
+    found[0] = '\0';
+    for (char *const *word = arguments; word != NULL && *word != NULL && found[0] == '\0'; word++) {
+        const char *const rest = *word + strspn(*word, "-");
 
-        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "="), word);
-        if (word != *arguments && (is_one_of(name, names) || is_one_of(*arguments, CAIRN_ARGV("-l", "-o", "-i")))) {
-            return *arguments;
+        (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(rest, "="), rest);
+        const bool is_of_output = is_one_of(name, of_output) || is_one_of(*word, CAIRN_ARGV("-l", "-o"));
+        const bool is_of_input = is_one_of(name, CAIRN_ARGV("stdin", "input")) || strcmp(*word, "-i") == 0;
+
+        if (rest != *word && (is_of_output || (is_of_input && or_input))) {
+            (void)snprintf(found, capacity, "%s", *word);
         }
     }
-    return NULL;
+    free(arguments);
 }
 
 static int check_streams(const command_line *line, const char *mode)
 {
     const cairn_run_options *const options = &line->settings.run;
-    char **const arguments =
-        cairn_shell_split_leniently(options->launcher_arguments != NULL ? options->launcher_arguments : "");
-    const char *const option = find_stream_option(arguments);
-    const int status = option == NULL ? CONTINUE
-                                      : REFUSE("%s's %s does not work with %s: %s through DIR, which "
-                                               "has a file for each rank's output",
-                                               options->launcher->name, option, mode,
-                                               options->kind.saves_processes ? "standard input and output go"
-                                                                             : "standard output goes");
-    free(arguments);
-    return status;
-}
+    char option[CAIRN_PATH_BYTES];
 
-static int check_undo_files(command_line *line)
-{
-    const cairn_run_options *const options = &line->settings.run;
-
-    if (!options->kind.ranks_keep_journal) {
+    find_stream_option(options, true, option, sizeof option);
+    if (option[0] == '\0') {
         return CONTINUE;
     }
-    if (options->survive) {
-        return REFUSE("--survive does not work with --undo-files: nothing rolls back when a rank is lost");
+    return REFUSE("%s's %s does not work with %s: standard input and output go through DIR, which has a file for "
+                  "each rank's output",
+                  options->launcher->name, option, mode);
+}
+
+/* The supervisor decides whether the files of named state roll back. */
+static int check_undo_files(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (options->kind.saves_processes && options->undo_files == CAIRN_UNDO_NO) {
+        return REFUSE("--no-undo-files is for named state: a saved process needs its files as they were");
     }
-    if (options->in_place) {
-        return REFUSE("--spares does not work with --undo-files: the surviving ranks cannot take back the files that "
-                      "they have opened and closed since the snapshot. Without --spares the job is relaunched");
-    }
-    return check_streams(line, "--undo-files");
+    find_stream_option(options, false, options->output_option, sizeof options->output_option);
+    return CONTINUE;
 }
 
 /* Ranks and steps may have other working directories, so the path becomes absolute. */
@@ -526,9 +509,6 @@ static int describe(command_line *line)
         (void)cairn_fail_errno(&error, errno, "the working directory", "get its path");
         return cairn_cli_fail(line->settings.usage->name, &error);
     }
-    if (line->implies_undo_files) {
-        cairn_strings_add(&line->invocation.options, "undo-files");
-    }
     if (options->own_restart && cairn_strings_find(&line->invocation.options, "own-restart") == NULL) {
         cairn_strings_add(&line->invocation.options, "own-restart");
     }
@@ -570,10 +550,10 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
     static line_step *const steps[] = {
-        resolve_job,        resolve_dir,         resolve_from,     resolve_kind,          follow_origin,
-        check_limits,       resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent,
-        resolve_hook,       check_undo_files,    check_others,     leave_requeued_script, describe,
-        redirect_job_files, make_resumed_job};
+        resolve_job,         resolve_dir,      resolve_from,          resolve_kind,      check_limits,
+        resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent, resolve_hook,
+        check_undo_files,    check_others,     leave_requeued_script, describe,          redirect_job_files,
+        make_resumed_job};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 

@@ -118,6 +118,10 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
         settings->run.incremental = row->id == OPTION_INCREMENTAL ? "1" : "0";
         return RUN_CONTINUE;
     }
+    if (row->id == OPTION_UNDO_FILES || row->id == OPTION_NO_UNDO_FILES) {
+        settings->run.undo_files = row->id == OPTION_UNDO_FILES ? CAIRN_UNDO_YES : CAIRN_UNDO_NO;
+        return RUN_CONTINUE;
+    }
     if (row->id == OPTION_PAUSE_CLOCK || row->id == OPTION_NO_PAUSE_CLOCK) {
         settings->run.pause_clock = row->id == OPTION_PAUSE_CLOCK;
         return RUN_CONTINUE;

@@ -14,6 +14,8 @@ enum {
     OPTION_WITHOUT,
     OPTION_INCREMENTAL,
     OPTION_NO_INCREMENTAL,
+    OPTION_UNDO_FILES,
+    OPTION_NO_UNDO_FILES,
     OPTION_PAUSE_CLOCK,
     OPTION_NO_PAUSE_CLOCK
 };
@@ -21,7 +23,7 @@ enum {
 typedef struct run_settings {
     cairn_run_options run;
     /* Options that run.c converts for the supervisor. */
-    bool transparent, script, undo_files;
+    bool transparent, script;
     const char *mpi, *resume_with;
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;

@@ -114,10 +114,11 @@ static const cairn_usage_row rows[] = {
         "(default: for a process image of 64 MiB or more, if at least half of it is unchanged)"),
     USAGE_FLAG("no-incremental", 0, OPTION_NO_INCREMENTAL,
                "write every snapshot whole, so that damage to one spoils no other"),
-    USAGE_BOOL(
-        "undo-files", 0, run_settings, undo_files,
-        "roll the files and standard output of a program that names its state back with its snapshots, so that they "
-        "end as in an undisturbed run"),
+    USAGE_FLAG("undo-files", 0, OPTION_UNDO_FILES,
+               "roll the files and standard output of a program that names its state back with its snapshots (default, "
+               "except for Cairn's own jobs, and with --spares, --survive or --resume-with)"),
+    USAGE_FLAG("no-undo-files", 0, OPTION_NO_UNDO_FILES,
+               "leave the files of such a program as they are, so that a restart writes to them again"),
     FLAG("final-snapshot", final_snapshot,
          "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
          "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),
@@ -244,7 +245,7 @@ static const cairn_usage_entry files[] = {
     {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
     {"DIR/log/debug/", "with -v or CAIRN_LOG: Cairn's decisions, in a file for each host"},
     {"DIR/transparent/RUN/", "with --transparent: each rank's exact output, the file journal, and copies of the "
-                             "program, its libraries and its input; with --undo-files the first two"},
+                             "program, its libraries and its input; with named state the first two"},
     {"DIR/trace/", "with --trace: the events of each rank"},
     {"DIR/costs.json", "with --costs: the run's time, throughput and messages"},
     {"DIR/stop", "a request from `cairn stop`"},
@@ -275,9 +276,9 @@ const cairn_usage cairn_run_usage = {
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"
              "A TIME is in seconds, or has the units d, h, m and s.\n"
-             "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
+             "The job's files and standard output roll back with it. Rank 0 reads standard input from its beginning in "
              "every launch; what arrives on a terminal or a pipe is copied to DIR for that. The launcher's own "
-             "messages go to DIR/log/mpirun.log. With --transparent, standard output has each line once, and standard "
+             "messages go to DIR/log/mpirun.log. With --transparent, standard "
              "input keeps its position.\n"
              "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
              "stop the run; a second SIGINT or SIGTERM kills the job. Ctrl-Z pauses it. These requests reach the ranks "

@@ -10,6 +10,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 
 #include <math.h>
@@ -110,6 +111,13 @@ static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
     override(command, CONFIG_KILL, orders);
 }
 
+/* Whether the ranks watch their own files. A rehearsal can do that for them only on its own host. */
+static bool watches_files(const cairn_launch_plan *plan)
+{
+    return plan->options->kind.ranks_keep_journal ||
+           (cairn_config_is_set(CONFIG_PLAN) && cairn_is_rehearsed(plan->options->dir) && !plan->traits->is_local);
+}
+
 static void describe_launch(const cairn_launch_plan *plan, cairn_command *command)
 {
     char spares[16] = "";
@@ -152,8 +160,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_INPUT, plan->input->reference);
-    override(command, CONFIG_UNDO_FILES,
-             plan->options->kind.ranks_keep_journal ? cairn_path_parent(tools, plan->program->companion) : "");
+    override(command, CONFIG_UNDO_FILES, watches_files(plan) ? cairn_path_parent(tools, plan->program->companion) : "");
     override_number(command, CONFIG_PAST_COST, plan->past.cost);
     override_number(command, CONFIG_PAST_SECONDS, plan->past.seconds);
     override_number(command, CONFIG_PAST_FAILURES, plan->past.failures);

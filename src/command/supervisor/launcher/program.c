@@ -233,7 +233,7 @@ static const char *diagnose(const char *path, bool has_launcher)
     return access(path, X_OK) != 0 ? "is not executable (chmod +x fixes that)" : diagnose_script(path, has_launcher);
 }
 
-static bool is_bundled(const char *path)
+bool cairn_is_own_job(const char *path)
 {
     char own[CAIRN_PATH_BYTES];
     char real[CAIRN_PATH_BYTES];
@@ -278,7 +278,7 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
 {
     const bool is_found = find(program, options, console);
 
-    program->is_bundled = is_found && is_bundled(program->path);
+    program->is_bundled = is_found && cairn_is_own_job(program->path);
     return is_found;
 }
 

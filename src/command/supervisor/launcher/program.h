@@ -60,6 +60,7 @@ static inline bool cairn_program_is_native(const cairn_program *program)
 bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
+bool cairn_is_own_job(const char *path);
 /* Finds the directory of the programs that `cairn check` launches. */
 bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES]);
 /* Finds cairn-rank (src/command/rank). */

@@ -3,6 +3,7 @@
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/file_state.h"
 #include "protocols/snapshot/store/aside.h"
@@ -137,7 +138,7 @@ static found_snapshot examine_named(const cairn_run_options *options, const cair
     return number != 0 ? examine_own(options->dir, number) : (found_snapshot){0};
 }
 
-static bool is_repeated(const cairn_run_options *options, const cairn_run_record *record)
+bool cairn_origin_is_repeated(const cairn_run_options *options, const cairn_run_record *record)
 {
     return !record->finished && !options->start_over &&
            cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
@@ -154,10 +155,8 @@ cairn_origin cairn_origin_of(const cairn_run_options *options)
         return origin;
     }
     (void)cairn_run_record_read(options->dir, &record, NULL);
-    if (record != NULL && (options->back_to != 0 || is_repeated(options, record))) {
+    if (record != NULL && (options->back_to != 0 || cairn_origin_is_repeated(options, record))) {
         origin = examine_own(options->dir, options->back_to).origin;
-        origin.undo_files =
-            origin.undo_files || (record->transparent == 0 && cairn_files_have_journal(options->dir, record));
     }
     origin = origin.ranks > 0 ? origin : examine_named(options, record).origin;
     cairn_run_record_free(record);
@@ -165,6 +164,19 @@ cairn_origin cairn_origin_of(const cairn_run_options *options)
 }
 
 /* ---------------------------------------------------------------- the output of the source */
+
+/* Whether the snapshot's run has a journal, and files that another run could spoil. */
+static bool has_files(const found_snapshot *found)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_files_owner owner;
+
+    if (!found->origin.undo_files || !cairn_files_find_owner(found->source.dir, found->run, &owner)) {
+        return found->origin.undo_files;
+    }
+    (void)cairn_rundir_of_run(path, found->source.dir, owner.run, RUNDIR_NO_CHANGES, NULL);
+    return access(path, F_OK) != 0;
+}
 
 /* The new run is to continue the files, so the journal must lead back to the snapshot. */
 static cairn_status check_extension(const found_snapshot *found, cairn_error *error)
@@ -181,6 +193,9 @@ static cairn_status check_extension(const found_snapshot *found, cairn_error *er
                           source->snapshot, source->dir);
     }
     if (getcwd(working, sizeof working) == NULL || strcmp(owner.workdir, working) != 0) { /* the journal has paths */
+        if (!has_files(found)) {
+            return CAIRN_OK;
+        }
         return cairn_fail(error, CAIRN_E_STATE,
                           "the files of the run in %.200s can continue only in its working directory, %.200s. To begin "
                           "with new files, use another --dir",
@@ -224,15 +239,18 @@ cairn_status cairn_origin_check(const cairn_run *run, uint64_t *own, cairn_error
     }
     if (cairn_is_same_directory(source, run->options->dir)) {
         *own = found.source.snapshot;
-        return found.origin.undo_files ? check_extension(&found, error) : CAIRN_OK;
+        if (!found.origin.undo_files || !run->options->kind.has_journal) {
+            return CAIRN_OK;
+        }
+        return check_extension(&found, error);
     }
     if (!find_workdir(&found, workdir)) {
         (void)cairn_path_parent(workdir, source); /* where DIR is by default */
     }
-    if (!cairn_is_same_directory(workdir, ".")) {
+    if (!cairn_is_same_directory(workdir, ".") || cairn_is_rehearsed(run->options->dir)) {
         return CAIRN_OK;
     }
-    if (found.origin.undo_files) {
+    if (has_files(&found) && run->options->undo_files != CAIRN_UNDO_NO) {
         char command[CAIRN_SHELL_COMMAND_BYTES];
 
         return cairn_fail(error, CAIRN_E_STATE,

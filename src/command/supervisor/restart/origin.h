@@ -21,6 +21,8 @@ typedef struct cairn_origin {
     bool undo_files;
 } cairn_origin;
 
+/* Whether the command repeats the one that began the unfinished run of this record. */
+bool cairn_origin_is_repeated(const cairn_run_options *options, const cairn_run_record *record);
 /* The defaults for a command with one of these options. If the command repeats the one that began
  * the unfinished run in DIR, they are those of that run. It needs no lock. */
 cairn_origin cairn_origin_of(const cairn_run_options *options);

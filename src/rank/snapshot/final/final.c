@@ -42,7 +42,8 @@ static const char *find_obstacle(const cairn_process *p, const uint64_t facts[FA
                    : "the job has ended earlier than cairn_progress suggested; --final-from 0 allows for that";
     }
     if (facts[FACT_FAILED] != 0 && p->checkpoint->files != NULL) {
-        return "the state could not be copied, or the files not be cut: --undo-files needs a loop with the same steps "
+        return "the state could not be copied, or the files not be cut: their rollback needs a loop with the same "
+               "steps "
                "on every rank for that";
     }
     return facts[FACT_FAILED] != 0 ? "a whole copy of the state did not fit into memory, or a save callback failed"

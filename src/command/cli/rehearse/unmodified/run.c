@@ -6,7 +6,6 @@
 #include "command/supervisor/translation/typed.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
-#include "foundation/os/host/descendants.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
@@ -17,7 +16,6 @@
 #include <fcntl.h>
 #include <math.h>
 #include <sys/ioctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define LIMIT_SECONDS 60.0
@@ -53,14 +51,6 @@ static cairn_status start(runner *j, const char *const *argv, cairn_error *error
     return cairn_child_start(&child, &j->pid, error);
 }
 
-/* It leaves the child to be waited for. */
-static bool has_ended(pid_t child)
-{
-    siginfo_t end = {0};
-
-    return waitid(P_PID, (id_t)child, &end, WEXITED | WNOHANG | WNOWAIT) != 0 || end.si_pid != 0;
-}
-
 static bool names_state(const runner *j)
 {
     return j->r->settings->run.may_be_wrapper && cairn_rundir_has(j->dir, RUNDIR_NAMES_STATE);
@@ -70,7 +60,7 @@ static bool names_state(const runner *j)
 static bool pause_briefly(const runner *j)
 {
     cairn_sleep(POLL_SECONDS);
-    return rehearse_caught_signal() == 0 && !has_ended(j->pid) && !names_state(j);
+    return rehearse_caught_signal() == 0 && !rehearse_has_ended(j->pid) && !names_state(j);
 }
 
 static bool runs_for(const runner *j, double seconds)
@@ -83,32 +73,16 @@ static bool runs_for(const runner *j, double seconds)
     return false;
 }
 
-/* This process adopts what the job leaves behind, which must not write to restored files. */
-static void end_orphans(void)
-{
-    for (bool has_killed = true; has_killed;) {
-        cairn_pids children = {0};
-
-        has_killed = false;
-        (void)cairn_add_children(&children, getpid(), getpid());
-        for (size_t i = 0; i < children.count; i++) {
-            has_killed =
-                (kill(children.items[i], SIGKILL) == 0 && cairn_child_wait(children.items[i]) >= 0) || has_killed;
-        }
-        free(children.items);
-    }
-}
-
 /* Returns whether that has interrupted the job. */
 static bool end(runner *j)
 {
-    const bool is_running = !has_ended(j->pid);
+    const bool is_running = !rehearse_has_ended(j->pid);
 
     j->run->seconds += j->computing > 0 ? cairn_monotonic() - j->computing : 0;
     (void)kill(j->pid, SIGTERM);
     j->run->exit_status = cairn_child_wait(j->pid);
     j->pid = 0;
-    end_orphans();
+    rehearse_end_orphans();
     return is_running && j->run->exit_status == CAIRN_EXIT_STOPPED;
 }
 
@@ -152,7 +126,7 @@ static int request_snapshot(const runner *j, double deadline, char *message, siz
     int status = -1;
 
     if (log >= 0 && cairn_child_start(&child, &pid, NULL) == CAIRN_OK) {
-        while (!has_ended(pid) && pause_briefly(j) && cairn_monotonic() < deadline) {
+        while (!rehearse_has_ended(pid) && pause_briefly(j) && cairn_monotonic() < deadline) {
         }
         (void)kill(pid, SIGKILL);
         status = cairn_child_wait(pid);

@@ -3,36 +3,19 @@
  *
  *   timings.c   finds the numbers of a line that come from a clock
  *   contents.c  compares the three versions of one file
- *   files.c     takes a run's results, and puts the originals back
  *   run.c       one run, with its snapshots and kills
  *   judge.c     compares all results, and gives the verdict
  *   report.c    prints it
- *   session.c   the rehearsal's directory and process, and the order of the runs */
+ *
+ * ../session.c has the order of the runs. */
 #ifndef CAIRN_CLI_REHEARSE_UNMODIFIED_H
 #define CAIRN_CLI_REHEARSE_UNMODIFIED_H
 
+#include "command/cli/rehearse/files.h"
 #include "command/cli/rehearse/rehearse.h"
 #include "command/cli/rehearse/unmodified/contents.h"
-#include "foundation/base/checksum.h"
 
 #define REHEARSAL_RUN_DIR "run"
-
-/* A path that the job has changed. */
-typedef struct job_file {
-    char *path;
-    uint32_t mode; /* 0: the job has removed it */
-    uint64_t bytes;
-    cairn_digest digest;
-    bool existed, is_appended;
-    bool is_elsewhere; /* on the own disk of another host */
-    bool is_judged;
-} job_file;
-
-/* They are sorted by path. */
-typedef struct job_files {
-    job_file *items;
-    size_t count, capacity;
-} job_files;
 
 typedef struct job_run {
     char dir[CAIRN_PATH_BYTES]; /* of its results */
@@ -70,17 +53,6 @@ typedef struct job_rehearsal {
     char kept[CAIRN_PATH_BYTES]; /* where the runs' results stay, or "" */
 } job_rehearsal;
 
-/* --- files.c: `dir` is the rehearsal's --- */
-/* Describes the changed paths as they are now. Unless `results` is NULL, their contents are stored
- * in that directory. Free the list after a failure too. */
-cairn_status job_files_take(const char *dir, const char *results, job_files *files, cairn_error *error);
-const char *job_file_stored(char stored[CAIRN_PATH_BYTES], const char *results, const char *path);
-job_file *job_files_find(const job_files *files, const char *path);
-void job_files_free(job_files *files);
-/* Puts all originals back, and then forgets them. After a failure or a kill it can be repeated. */
-cairn_status job_files_restore(const char *dir, cairn_error *error);
-bool job_files_have_originals(const char *dir);
-
 /* --- run.c --- */
 /* Succeeds whatever the job's exit status is. In any case none of its processes is left. */
 cairn_status job_run_perform(job_rehearsal *r, version which, cairn_error *error);
@@ -97,9 +69,5 @@ const char *job_shown_path(const job_rehearsal *r, const char *path);
 /* --- report.c --- */
 /* Returns the exit status. */
 int job_report(const job_rehearsal *r);
-
-/* --- session.c --- */
-/* Also carries out --restore. Returns the exit status. */
-int rehearse_unmodified(const rehearse_settings *settings);
 
 #endif

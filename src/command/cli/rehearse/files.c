@@ -1,6 +1,6 @@
 /* What a run has done to the user's files, and the way back (foundation/rundir/originals.h). No
  * path without an original is touched, and no directory is searched. */
-#include "command/cli/rehearse/unmodified/unmodified.h"
+#include "command/cli/rehearse/files.h"
 
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"

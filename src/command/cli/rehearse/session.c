@@ -1,4 +1,4 @@
-/* The rehearsal from its start to its report. It runs in a child with a session of its own, which
+/* A rehearsal of either kind, from its start to its report. It runs in a child with a session of its own, which
  * puts the user's files back even if the command or its process group gets SIGKILL. */
 #include "command/cli/rehearse/unmodified/unmodified.h"
 
@@ -239,33 +239,71 @@ static bool run_once(job_rehearsal *r, version which)
     }
     if (run->names_state) {
         r->verdict = VERDICT_NAMES_STATE;
-        (void)lseek(STDIN_FILENO, r->input_offset, SEEK_SET);
         return false;
     }
     return job_judge_end(r, which) && (has_results || job_conclude(r, VERDICT_UNKNOWN, "%s", of_results.text));
 }
 
-static void run_all(job_rehearsal *r)
+static bool prepare(job_rehearsal *r)
 {
     char command[CAIRN_SHELL_COMMAND_BYTES];
     cairn_error error;
 
     if (job_files_have_originals(r->dir)) {
-        (void)job_conclude(r, VERDICT_UNRESTORED,
-                           "an earlier rehearsal has not put its files back. `%s` does that. To leave them as they "
-                           "are, remove %s",
-                           restore_command(command, r), job_shown_path(r, r->dir));
-        return;
+        return job_conclude(r, VERDICT_UNRESTORED,
+                            "an earlier rehearsal has not put its files back. `%s` does that. To leave them as they "
+                            "are, remove %s",
+                            restore_command(command, r), job_shown_path(r, r->dir));
     }
-    if (prepare_directory(r, &error) != CAIRN_OK) {
-        (void)job_conclude(r, VERDICT_UNKNOWN, "%s", error.text);
-        return;
-    }
+    return prepare_directory(r, &error) == CAIRN_OK || job_conclude(r, VERDICT_UNKNOWN, "%s", error.text);
+}
+
+static void run_unmodified(job_rehearsal *r)
+{
     r->span.from = (cairn_wall_ms() / 1000) - CLOCK_SKEW_SECONDS;
     if (run_once(r, VERSION_FIRST) && run_once(r, VERSION_KILLED) && run_once(r, VERSION_SECOND)) {
         r->span.to = (cairn_wall_ms() / 1000) + CLOCK_SKEW_SECONDS;
         job_judge_results(r);
     }
+}
+
+static void run_named(job_rehearsal *r, rehearsal *named)
+{
+    cairn_error error;
+
+    r->verdict = VERDICT_NAMES_STATE;
+    rehearse_named(named);
+    cairn_sleep(cairn_fs_cache_seconds(r->dir));
+    if (job_files_restore(r->dir, &error) != CAIRN_OK) {
+        (void)fail_to_restore(r, &error);
+    }
+    if (!r->settings->keep_files) {
+        return;
+    }
+    if (make_kept(r, &error) != CAIRN_OK) {
+        (void)cairn_cli_fail("rehearse", &error);
+    } else if (rename(named->dir, r->kept) != 0) {
+        (void)cairn_fail_errno(&error, errno, named->dir, "rename");
+        (void)cairn_cli_fail("rehearse", &error);
+    } else {
+        fprintf(stderr, "cairn: rehearse: the runs' snapshots and output are in %s\n", job_shown_path(r, r->kept));
+    }
+}
+
+static void run_all(job_rehearsal *r, rehearsal *named)
+{
+    if (!prepare(r)) {
+        return;
+    }
+    if (r->settings->is_unmodified) {
+        run_unmodified(r);
+        if (r->verdict != VERDICT_NAMES_STATE) {
+            return;
+        }
+        fprintf(stderr, "cairn: rehearse: the job names its state, so that is compared instead\n");
+        r->runs[VERSION_FIRST].dir[0] = '\0'; /* it has no results to keep */
+    }
+    run_named(r, named);
 }
 
 /* The user may have worked on the files since, so what is taken away is kept. */
@@ -290,7 +328,7 @@ static void restore_later(job_rehearsal *r)
 
 /* ---------------------------------------------------------------- the whole */
 
-static void work(job_rehearsal *r)
+static void work(job_rehearsal *r, rehearsal *named)
 {
     cairn_lock *lock = NULL;
     cairn_error error;
@@ -302,7 +340,7 @@ static void work(job_rehearsal *r)
     if (r->settings->restore) {
         restore_later(r);
     } else {
-        run_all(r);
+        run_all(r, named);
     }
     const cairn_status status = keep_results(r, &error);
 
@@ -337,10 +375,15 @@ static int await_worker(job_rehearsal *r, pid_t worker)
                                                                       : status;
 }
 
-int rehearse_unmodified(const rehearse_settings *settings)
+int rehearse(const rehearse_settings *settings)
 {
     job_rehearsal r = {
         .settings = settings, .input_offset = lseek(STDIN_FILENO, 0, SEEK_CUR), .verdict = VERDICT_UNKNOWN};
+    rehearsal named = {.settings = settings,
+                       .session = r.dir,
+                       .input_offset = r.input_offset,
+                       .verdict = VERDICT_UNKNOWN,
+                       .until = NO_STEP};
 
     if (find_directory(&r, &r.reason) != CAIRN_OK) {
         return job_report(&r);
@@ -357,12 +400,16 @@ int rehearse_unmodified(const rehearse_settings *settings)
     }
     (void)setsid();
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-    work(&r);
-    if (r.verdict == VERDICT_NAMES_STATE) { /* the parent continues */
-        _exit(VERDICT_NAMES_STATE);
-    }
-    const int status = settings->restore && r.verdict == VERDICT_EXACT ? CAIRN_EXIT_OK : job_report(&r);
+    work(&r, &named);
+    int status = CAIRN_EXIT_OK;
 
+    if (r.verdict == VERDICT_NAMES_STATE) {
+        status = rehearse_report(&named);
+    } else if (!settings->restore || r.verdict != VERDICT_EXACT) {
+        status = job_report(&r);
+    }
+    free(named.changes.items);
+    free(named.differences.items);
     release(&r);
     return status;
 }
