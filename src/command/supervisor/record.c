@@ -17,6 +17,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/spool.h"
@@ -512,7 +513,9 @@ bool cairn_run_finish(cairn_run *run)
         cairn_console_print(run->console, CAIRN_WARNING, "the job is done, but that could not be recorded: %s",
                             error.text);
     }
-    cairn_rundir_clear_status(dir);
+    if (!cairn_is_rehearsed(dir)) { /* a rehearsal asks for RUNDIR_FINAL */
+        cairn_rundir_clear_status(dir);
+    }
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
     (void)rmdir(path);
     (void)cairn_stop_clear(dir);

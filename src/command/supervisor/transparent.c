@@ -99,7 +99,8 @@ static cairn_status inherit(const cairn_run *run, const char *working, bool *inh
 
 static cairn_status prepare_undo_files(const cairn_run *run, bool *inherits, cairn_error *error)
 {
-    const bool is_branch = run->record->launches == 0 && run->newest_snapshot > 0;
+    const bool is_branch = run->record->launches == 0 && run->newest_snapshot > 0 &&
+                           cairn_files_are_recorded(run->options->dir, run->newest_snapshot);
     char working[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 

@@ -37,8 +37,10 @@ static void release_held(void)
         step = back.process->step;
     } else if (cairn_monotonic() - since > limit) {
         stop_holding(BACK_ANY, since);
-        since = 0;
-        limit *= back.front->poll(BACK_ANY) ? 2 : 1;
+        if (back.front->poll(BACK_ANY)) {
+            since = 0;
+            limit *= 2;
+        }
     }
 }
 

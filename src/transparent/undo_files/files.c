@@ -324,6 +324,7 @@ static void join(cairn_process *p)
                                            .arrive = arrive,
                                            .record = record,
                                            .record_tentative = record_tentative,
+                                           .has_changed_files = worker_has_changed_files,
                                            .is_holding = holds,
                                            .release = release,
                                            .sync = sync_files,

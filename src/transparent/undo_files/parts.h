@@ -52,6 +52,7 @@ cairn_status worker_cut(uint64_t attempt, cairn_journal_position *position, cair
 void worker_release(void);
 /* Whether this rank has changed a file since the last undo. */
 bool worker_has_changes(void);
+bool worker_has_changed_files(void); /* ever in this run */
 bool worker_rolls_back(int fd, char path[static CAIRN_PATH_BYTES]);
 /* In any thread. */
 cairn_status worker_sync(cairn_error *error);

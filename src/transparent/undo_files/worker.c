@@ -202,6 +202,11 @@ static void note_change(void *context, const char *path, cairn_change_kind kind,
     }
 }
 
+bool worker_has_changed_files(void)
+{
+    return access(worker.no_changes, F_OK) != 0;
+}
+
 /* ---------------------------------------------------------------- the start */
 
 /* The last component need not exist yet. An empty path stays empty. */

@@ -45,9 +45,11 @@ static cairn_status open_journal(file_watch *watch, const rehearsal *r, cairn_ch
 {
     char companion[CAIRN_PATH_BYTES] = "";
     char tools[CAIRN_PATH_BYTES];
+    char journal[CAIRN_PATH_BYTES];
 
+    (void)cairn_path_join(watch->directory, r->session, "watch");
     (void)cairn_companion_find(companion, NULL); /* only a host without a seccomp listener needs a tool */
-    const cairn_journal_options options = {.directory = cairn_path_join(watch->directory, r->session, "journal"),
+    const cairn_journal_options options = {.directory = cairn_path_join(journal, watch->directory, "journal"),
                                            .tools = cairn_path_parent(tools, companion),
                                            .ranks = 1,
                                            .clock = &watch->clock,

@@ -61,6 +61,28 @@ bool cairn_files_find_owner(const char *dir, const char *run, cairn_files_owner 
     return is_found;
 }
 
+static cairn_status open_first_part(const char *dir, uint64_t snapshot, cairn_part **part, cairn_error *error)
+{
+    char home[CAIRN_PATH_BYTES];
+    cairn_commit *commit = NULL;
+
+    (void)cairn_store_home(home, dir, snapshot);
+    cairn_status status = cairn_store_read(home, snapshot, &commit, error);
+    status = status == CAIRN_OK ? cairn_store_open_part(home, commit, 0, CAIRN_PART_FILE, part, error) : status;
+    cairn_store_free(commit);
+    return status;
+}
+
+bool cairn_files_are_recorded(const char *dir, uint64_t snapshot)
+{
+    cairn_part *part = NULL;
+    const bool has_none =
+        open_first_part(dir, snapshot, &part, NULL) == CAIRN_OK && cairn_part_find(part, CAIRN_FILE_STATE_NAME) == NULL;
+
+    cairn_part_close(part);
+    return !has_none;
+}
+
 #if CAIRN_HAVE_TRANSPARENT
 cairn_status cairn_files_position(cairn_part *part, cairn_journal_position *position, cairn_error *error)
 {
@@ -91,18 +113,6 @@ static cairn_status check_part(const char *dir, const cairn_run_record *record, 
                                            : "is missing");
     }
     return cairn_journal_verify(path, position, error);
-}
-
-static cairn_status open_first_part(const char *dir, uint64_t snapshot, cairn_part **part, cairn_error *error)
-{
-    char home[CAIRN_PATH_BYTES];
-    cairn_commit *commit = NULL;
-
-    (void)cairn_store_home(home, dir, snapshot);
-    cairn_status status = cairn_store_read(home, snapshot, &commit, error);
-    status = status == CAIRN_OK ? cairn_store_open_part(home, commit, 0, CAIRN_PART_FILE, part, error) : status;
-    cairn_store_free(commit);
-    return status;
 }
 
 cairn_status cairn_files_reach(const char *dir, const cairn_run_record *record, uint64_t snapshot, cairn_error *error)

@@ -7,6 +7,8 @@
 
 /* Whether the run's files roll back with its snapshots. Then going back makes the newer ones useless. */
 bool cairn_files_have_journal(const char *dir, const cairn_run_record *record);
+/* Whether a snapshot of named state has a position in a journal. One that cannot be read may have. */
+bool cairn_files_are_recorded(const char *dir, uint64_t snapshot);
 struct cairn_journal_position;
 /* Reads the journal's position from a part. CAIRN_E_NOT_FOUND: it has none. Only in a build with
  * the journal. */

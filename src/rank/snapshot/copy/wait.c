@@ -109,10 +109,10 @@ bool cairn_lenders_block(cairn_process *p, uint32_t from, double since)
     const double waited = cairn_monotonic() - since;
     const bool has_sender_recorded = from != CAIRN_ANY && cl_holds(own->core, cairn_channel_snapshot(p, from));
 
-    if (!cairn_lenders_exist(p)) { /* with --undo-files the sender stays until all have recorded */
-        return has_sender_recorded && waited > DOUBTFUL_SECONDS;
+    if (has_sender_recorded) { /* with a journal of files it stays until all have recorded */
+        return waited > (cairn_lenders_exist(p) ? HOPELESS_SECONDS : DOUBTFUL_SECONDS);
     }
-    if (cl_is_unaligned(own->core) || has_sender_recorded) {
+    if (cairn_lenders_exist(p) && cl_is_unaligned(own->core)) {
         return waited > HOPELESS_SECONDS;
     }
     if (from != CAIRN_ANY || waited < DOUBTFUL_SECONDS * (double)(1U << own->copying.doubts)) {

@@ -43,8 +43,7 @@ static const char *find_obstacle(const cairn_process *p, const uint64_t facts[FA
     }
     if (facts[FACT_FAILED] != 0 && p->checkpoint->files != NULL) {
         return "the state could not be copied, or the files not be cut: their rollback needs a loop with the same "
-               "steps "
-               "on every rank for that";
+               "steps on every rank for that";
     }
     return facts[FACT_FAILED] != 0 ? "a whole copy of the state did not fit into memory, or a save callback failed"
                                    : NULL;

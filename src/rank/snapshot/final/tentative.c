@@ -326,8 +326,9 @@ void cairn_tentative_served(cairn_process *p)
     if (p->checkpoint->can_snapshot && p->checkpoint->captured == NULL) {
         make_cut(p, own, CAIRN_NO_STEP);
     }
-    if (p->checkpoint->files != NULL && own->cut != NULL) {
-        own->cut->dead = true; /* the ranks return at no common moment, at which the files could be cut */
+    /* The ranks return at no common moment, at which files could be cut. */
+    if (p->checkpoint->files != NULL && own->cut != NULL && p->checkpoint->files->has_changed_files()) {
+        own->cut->dead = true;
     }
 }
 

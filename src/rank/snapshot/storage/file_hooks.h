@@ -1,4 +1,4 @@
-/* What snapshots tell --undo-files (transparent/undo_files). Without that option, checkpoint.files
+/* What snapshots tell the journal (transparent/undo_files). In a run without one, checkpoint.files
  * is NULL. The caller holds the gate, unless a comment says otherwise. */
 #ifndef CAIRN_PROCESS_SNAPSHOT_STORAGE_FILE_HOOKS_H
 #define CAIRN_PROCESS_SNAPSHOT_STORAGE_FILE_HOOKS_H
@@ -22,6 +22,8 @@ typedef struct cairn_file_hooks {
     /* Collective, at every safe point with --final-snapshot: adds the state to the tentative cut, which
      * may be NULL, or marks that as dead. */
     void (*record_tentative)(cairn_process *p, struct cut *c);
+    /* In any launch of the run. Changes of other ranks may show late. */
+    bool (*has_changed_files)(void);
     /* From `record` until `release` the files must not change, so a loop stays at its safe point. */
     bool (*is_holding)(void);
     /* All ranks have recorded, or the attempt is over. */
