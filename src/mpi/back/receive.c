@@ -233,6 +233,7 @@ static bool wait_for_any(const back_need *need, void *data, size_t capacity, bac
                 give_up(from);
             }
             let_go(from);
+            stop_holding(from, began); /* a rank that stands still is given up only after a while */
             for (size_t i = 0; i < need->other_count; i++) {
                 stop_holding(need->others[i], began);
             }

@@ -2,6 +2,7 @@
 #include "rank/channel/launched.h"
 #include "rank/channel/link_parts.h"
 
+#include <math.h>
 #include <string.h>
 
 #define ENDED_ROUNDS  64 /* of an agreement, between two looks whether somebody has ended */
@@ -93,6 +94,25 @@ cairn_status cairn_link_max_each(cairn_link *link, uint64_t *values, size_t coun
                                  cairn_error *error)
 {
     return reduce(link, values, count, MPI_MAX, seconds, what, error);
+}
+
+cairn_status cairn_link_max_patiently(cairn_link *link, uint64_t *values, size_t count, double seconds,
+                                      void (*is_late)(void *context), void *context, cairn_error *error)
+{
+    static const char what[] = "meeting at a safe point";
+    MPI_Request request;
+
+    if (MPI_Iallreduce(MPI_IN_PLACE, values, (int)count, MPI_UINT64_T, MPI_MAX, agreeing(link), &request) !=
+        MPI_SUCCESS) {
+        return cairn_fail(error, CAIRN_E_MPI, "%s: MPI_Iallreduce failed", what);
+    }
+    const cairn_status status = finish(link, &request, seconds, what, error);
+
+    if (status != CAIRN_E_TIMEOUT) {
+        return status;
+    }
+    is_late(context);
+    return finish(link, &request, HUGE_VAL, what, error);
 }
 
 cairn_status cairn_link_sum(cairn_link *link, uint64_t *value, double seconds, const char *what, cairn_error *error)

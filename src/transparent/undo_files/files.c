@@ -19,7 +19,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+static cairn_process *member; /* the rank, once it has joined */
 static cairn_journal *journal;
+static double patience = 2.0; /* seconds in a meeting, before the others hear of it */
 static bool is_holding, has_arrived;
 static uint64_t last_cut;       /* of the journal, in this launch */
 static uint64_t tentative_cut;  /* of the last safe point; 0: it has none */
@@ -98,6 +100,13 @@ static void release(void)
     }
 }
 
+/* Another rank may need a message that this one sends only after the meeting. */
+static void announce_wait(void *step)
+{
+    patience *= 2;
+    cairn_tentative_stands(member, *(const uint64_t *)step);
+}
+
 /* The ranks may differ in which safe points they take for the last. Returns the number of a cut, or 0
  * if no rank wants one. CAIRN_NO_STEP: this rank passes no more steps. Ranks at different steps stop
  * meeting too: one would wait here for another, which waits at a snapshot's step for it. */
@@ -106,7 +115,12 @@ static uint64_t agree_on_cut(bool wants, uint64_t step)
     uint64_t values[] = {wants, step, ~step, last_cut > rollback_cut() ? last_cut : rollback_cut()};
 
     if (!has_left_steps) {
-        worker_agree(values, CAIRN_COUNT_OF(values));
+        cairn_error error;
+
+        if (cairn_link_max_patiently(member->link, values, CAIRN_COUNT_OF(values), patience, announce_wait, &step,
+                                     &error) != CAIRN_OK) {
+            files_fail(member, &error);
+        }
         has_left_steps = values[1] == CAIRN_NO_STEP || values[1] != ~values[2];
     }
     return has_left_steps || values[0] == 0 ? 0 : values[3] + 1;
@@ -325,6 +339,7 @@ static void join(cairn_process *p)
                                            .record = record,
                                            .record_tentative = record_tentative,
                                            .has_changed_files = worker_has_changed_files,
+                                           .leave_steps = leave_steps,
                                            .is_holding = holds,
                                            .release = release,
                                            .sync = sync_files,
@@ -332,6 +347,7 @@ static void join(cairn_process *p)
                                            .finish = finish,
                                            .left = left};
 
+    member = p;
     journal = worker_start(p);
     descriptors_refuse_early(p);
     rollback_join(p, journal);

@@ -49,6 +49,11 @@ static cairn_status read_shared(cairn_process *p, const cairn_entry *entry, cair
     if (entry->use == CAIRN_USE_YES) {
         return files_read_position(p, entry->number, position, &p->error);
     }
+    const chosen_snapshot *const chosen = cairn_commit_chosen(p, entry->number);
+
+    if (entry->use == CAIRN_USE_UNCOMMITTED && chosen != NULL && chosen->lost != NULL) {
+        return cairn_fail(&p->error, CAIRN_E_CORRUPT, "%s", chosen->lost);
+    }
     return cairn_fail(&p->error, entry->use == CAIRN_USE_NEWER ? CAIRN_E_VERSION : CAIRN_E_CORRUPT, "%s", entry->why);
 }
 

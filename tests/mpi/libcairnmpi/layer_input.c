@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 enum { STEPS = 100, DEATH = 60 };
@@ -30,7 +31,11 @@ static bool has_snapshot(void)
 static bool die_once(void)
 {
     const char *removed = getenv("REMOVE");
+    const char *launch = getenv("CAIRN_LAUNCH");
 
+    if (launch != NULL && strcmp(launch, "0") != 0) { /* the relaunch may have rolled the file back */
+        (void)close(open("killed", O_CREAT | O_WRONLY | O_CLOEXEC, 0600));
+    }
     if (access("killed", F_OK) == 0) {
         return true;
     }

@@ -165,28 +165,36 @@ cairn_origin cairn_origin_of(const cairn_run_options *options)
 
 /* ---------------------------------------------------------------- the output of the source */
 
+static bool has_changed_no_file(const char *dir, const char *run)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_of_run(path, dir, run, RUNDIR_NO_CHANGES, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+}
+
 /* Whether the snapshot's run has a journal, and files that another run could spoil. */
 static bool has_files(const found_snapshot *found)
 {
-    char path[CAIRN_PATH_BYTES];
     cairn_files_owner owner;
 
     if (!found->origin.undo_files || !cairn_files_find_owner(found->source.dir, found->run, &owner)) {
         return found->origin.undo_files;
     }
-    (void)cairn_rundir_of_run(path, found->source.dir, owner.run, RUNDIR_NO_CHANGES, NULL);
-    return access(path, F_OK) != 0;
+    return !has_changed_no_file(found->source.dir, owner.run);
 }
 
 /* The new run is to continue the files, so the journal must lead back to the snapshot. */
-static cairn_status check_extension(const found_snapshot *found, cairn_error *error)
+static cairn_status check_extension(const found_snapshot *found, const cairn_run_record *latest, cairn_error *error)
 {
     const cairn_source *const source = &found->source;
     char working[CAIRN_PATH_BYTES];
     cairn_files_owner owner;
     cairn_error cause;
 
-    if (!cairn_files_find_owner(source->dir, found->run, &owner)) {
+    if (!cairn_files_find_owner(source->dir, found->run, &owner)) { /* a later run has removed the journal */
+        if (latest != NULL && has_changed_no_file(source->dir, latest->run)) {
+            return CAIRN_OK;
+        }
         return cairn_fail(error, CAIRN_E_CORRUPT,
                           "the program's files cannot go back to snapshot %" PRIu64 ": %.300s has no journal of them. "
                           "Nothing was changed. To begin with new files, use another working directory and --dir",
@@ -242,7 +250,7 @@ cairn_status cairn_origin_check(const cairn_run *run, uint64_t *own, cairn_error
         if (!found.origin.undo_files || !run->options->kind.has_journal) {
             return CAIRN_OK;
         }
-        return check_extension(&found, error);
+        return check_extension(&found, run->record, error);
     }
     if (!find_workdir(&found, workdir)) {
         (void)cairn_path_parent(workdir, source); /* where DIR is by default */

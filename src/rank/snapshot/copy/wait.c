@@ -103,6 +103,7 @@ bool cairn_lenders_block(cairn_process *p, uint32_t from, double since)
 {
     checkpoint *own = p->checkpoint;
 
+    cairn_tentative_waits(p, from, since);
     if ((!cairn_lenders_exist(p) && own->files == NULL) || cl_get_standing(own->core) != CL_AWAITED || since <= 0.0) {
         return false;
     }
@@ -115,7 +116,10 @@ bool cairn_lenders_block(cairn_process *p, uint32_t from, double since)
     if (cairn_lenders_exist(p) && cl_is_unaligned(own->core)) {
         return waited > HOPELESS_SECONDS;
     }
-    if (from != CAIRN_ANY || waited < DOUBTFUL_SECONDS * (double)(1U << own->copying.doubts)) {
+    if (from != CAIRN_ANY) { /* it may stay without having had a reason to send its marker here */
+        return own->files != NULL && waited > cairn_config_number(CONFIG_WAIT_TIMEOUT, CAIRN_WAIT_TIMEOUT_DEFAULT) / 2;
+    }
+    if (waited < DOUBTFUL_SECONDS * (double)(1U << own->copying.doubts)) {
         return false;
     }
     own->copying.doubts += own->copying.doubts < DOUBLINGS_MAX;

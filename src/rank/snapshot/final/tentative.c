@@ -115,6 +115,34 @@ void cairn_tentative_sends(cairn_process *p, uint32_t to)
     }
 }
 
+void cairn_tentative_stands(cairn_process *p, uint64_t step)
+{
+    const uint64_t id = step == CAIRN_NO_STEP ? p->checkpoint->tentative->passed + 1 : step + 1;
+
+    for (uint32_t to = 0; to < p->count; to++) {
+        if (to != p->self) {
+            cairn_send_control(p, to, CONTROL_TENTATIVE, id);
+        }
+    }
+}
+
+/* A wait for any rank is most likely for one that is late, so it gets half of its time. */
+void cairn_tentative_waits(cairn_process *p, uint32_t from, double since)
+{
+    const tentative *own = p->checkpoint->tentative;
+
+    if (own == NULL || p->checkpoint->files == NULL || since <= 0.0) {
+        return;
+    }
+    const double limit = cairn_config_number(CONFIG_WAIT_TIMEOUT, CAIRN_WAIT_TIMEOUT_DEFAULT) / 2;
+    const bool is_hopeless = from != CAIRN_ANY ? own->peers[from].stands > own->passed
+                                               : own->newest_mark > own->passed && cairn_monotonic() - since > limit;
+
+    if (is_hopeless) {
+        p->checkpoint->files->leave_steps(p);
+    }
+}
+
 /* Ranks return from cairn_serve at no common step, so those marks hold nothing. */
 bool cairn_tentative_is_ahead(const cairn_process *p, uint32_t from)
 {
@@ -162,6 +190,10 @@ void cairn_tentative_told(cairn_process *p, const cairn_frame *frame)
 
     if (e->tag == CONTROL_FAR_FROM_END) {
         own->estimate.far_until = e->sequence;
+    } else if (e->bytes == 0) {
+        peer->stands = e->sequence;
+        own->newest_mark = peer->stands > own->newest_mark ? peer->stands : own->newest_mark;
+        update_runtime(p);
     } else if (e->bytes == sizeof peer->lamport) {
         memcpy(&peer->lamport, frame->payload, sizeof peer->lamport);
         peer->received = e->sequence;

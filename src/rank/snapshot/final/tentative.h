@@ -23,6 +23,7 @@
 typedef struct tentative_peer {
     uint64_t sent, received; /* the ids of the newest marks */
     uint64_t lamport;        /* of the peer: its messages with a higher one are behind the mark */
+    uint64_t stands;         /* it waits for all ranks, at the safe point with this id */
     bool is_superseded;      /* a marker has followed the mark */
 } tentative_peer;
 
@@ -66,6 +67,10 @@ void cairn_tentative_served(cairn_process *p);
 
 /* Arriving messages have to pass the hooks. */
 bool cairn_tentative_is_active(const cairn_process *p);
+/* With a journal of files the ranks meet at every safe point. A rank that has waited there for long
+ * tells the others. One that waits for a message of it, since `since`, then ends the meetings. */
+void cairn_tentative_stands(cairn_process *p, uint64_t step);
+void cairn_tentative_waits(cairn_process *p, uint32_t from, double since);
 void cairn_tentative_sends(cairn_process *p, uint32_t to);
 /* A message that arrives from this peer now is to be held; or it is to be added to the cut. */
 bool cairn_tentative_is_ahead(const cairn_process *p, uint32_t from);

@@ -22,6 +22,8 @@ typedef struct cairn_file_hooks {
     /* Collective, at every safe point with --final-snapshot: adds the state to the tentative cut, which
      * may be NULL, or marks that as dead. */
     void (*record_tentative)(cairn_process *p, struct cut *c);
+    /* Collective with `record_tentative` of the others: no further tentative cut has files. */
+    void (*leave_steps)(const cairn_process *p);
     /* In any launch of the run. Changes of other ranks may show late. */
     bool (*has_changed_files)(void);
     /* From `record` until `release` the files must not change, so a loop stays at its safe point. */
