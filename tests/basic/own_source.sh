@@ -36,17 +36,17 @@ expect_results_of "${mpirun[@]}" -n 3 ./solver
 
 what="the guide's example under plain mpirun"
 # shellcheck disable=SC2016 # these are the fences of Markdown
-sed -n '/^```c file=walk.c/,/^```$/{/^```/!p}' "$(dirname "$0")/../../docs/guide/own-source.md" |
+sed -n '/^```c file=walk.c/,/^```$/{/^```/!p}' "$top/docs/guide/own-source.md" |
     sed -e '/"step"/i cairn_mpi_check(cairn_protect_array(process, "seed", CAIRN_U64, 0, NULL, &seed, 0));' \
         -e '/MPI_Barrier/i if (argc == 2 && step == 500) cairn_mpi_check(cairn_request_stop(process));' \
         -e '/MPI_Barrier/i if (argc == 2 && step == 1500 && fflush(NULL) == 0) raise(SIGKILL);' >"$room/walk.c"
-mpicc -include signal.h "$room/walk.c" -o walk "${flags[@]}" || fail "$what: it does not compile"
+must mpicc -include signal.h "$room/walk.c" -o walk "${flags[@]}"
 must "${mpirun[@]}" -n 2 ./walk
-cat "$said" path.txt >"$room/undisturbed"
+cat "$said" "$work/path.txt" >"$room/undisturbed"
 for lines in 501 1501; do
     "${as_user[@]}" CAIRN_DIR=walk.dir "${mpirun[@]}" -n 2 ./walk disturbed >"$said" 2>&1
-    [ "$(wc -l <path.txt)" = "$lines" ] || fail "$what: not interrupted after $lines lines: $(cat "$said")"
+    [ "$(wc -l <"$work/path.txt")" = "$lines" ] || fail "$what: not interrupted after $lines lines: $(cat "$said")"
 done
 "${as_user[@]}" CAIRN_DIR=walk.dir "${mpirun[@]}" -n 2 ./walk >"$said" 2>"$err"
-cat "$said" path.txt | cmp - "$room/undisturbed" || fail "$what: its output differs"
+cat "$said" "$work/path.txt" | cmp - "$room/undisturbed" || fail "$what: its output differs"
 report

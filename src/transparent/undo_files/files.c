@@ -360,7 +360,7 @@ static void joined(cairn_process *p)
     if (!cairn_config_is_set(CONFIG_UNDO_FILES)) {
         return;
     }
-    if (cairn_config_is_set(CONFIG_PLAN)) {
+    if (cairn_is_rehearsed(p->dir)) {
         join_rehearsal(p);
     } else {
         join(p);

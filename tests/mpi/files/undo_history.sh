@@ -48,7 +48,8 @@ refuses() {
 }
 branch=("$cairn" run --dir "$room/branch.dir" --from "$PWD.dir" -- "$writer" 60)
 refuses 2 "whose output a branch would overwrite" "${branch[@]}"
-refuses 5 "whose output a branch would overwrite" "$cairn" rehearse --from "$PWD.dir" -- "$writer" 60
+# The program rejects files that are ahead of the snapshot. Those that it has opened are put back.
+refuses 5 "an undisturbed run has failed" "$cairn" rehearse --from "$PWD.dir" -- "$writer" 60
 enter linked
 ln -sf "$room/run/series.0" .
 refuses 3 "is output of the run that snapshot .* is from" "${branch[@]}"
