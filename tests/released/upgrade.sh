@@ -1,10 +1,9 @@
 #!/usr/bin/env bash
 # Transparent runs that release 2dc302b8 has stopped finish under this build. An image depends on
 # its machine, so the release is built from the history, once, and kept in ~/.cache/cairn.
-# Then a live run of each build meets a run of the other.
 # wide
 # timeout: 1200
-# covers: src/transparent src/foundation/rundir src/foundation/os/lock src/mpi/front/coll
+# covers: src/transparent src/foundation/rundir src/mpi/front/coll
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/../mpi/transparent/steps.bash"
@@ -121,48 +120,4 @@ sums=$(reachable "$build/tests/plain_sums")
 mixed_sums 7 0
 mixed_sums 7 6 # a leaf in MPI_Init
 mixed_sums 21 0
-
-# on_host NAME FLOCK TYPE: the start of a command on a host of a mocked cluster.
-on_host() {
-    echo "$1" >"$room/$1"
-    echo env CLUSTER_BOOT_ID="$room/$1" CLUSTER_FLOCK="$2" CLUSTER_FS_TYPE="$3" LD_PRELOAD="$tools/preload_cluster.so"
-}
-
-# contend HOLDER CONTENDER FLOCK TYPE
-contend() {
-    local command=(run -n 1 --dir "$room/contended" --interval off -- sleep 1000)
-    rm -rf "$room/contended"
-    # shellcheck disable=SC2046 # words
-    begin $(on_host first "$3" "$4") "$1" "${command[@]}"
-    until_true 30 test -s "$room/contended/log/alive" || give_up "$what: the first run does not begin"
-    # shellcheck disable=SC2046
-    $(on_host second "$3" "$4") "$2" "${command[@]}" >"$room/contender" 2>&1 </dev/null &
-    started+=($!)
-    pids=("$pid" $!)
-}
-
-# The release chooses its lock by the type: NFS, BeeGFS and GPFS.
-for system in "shared 0x6969" "local 0x19830326" "local 0x47504653"; do
-    for holder in "$cached/bin/cairn" "$current"; do
-        what="$holder holds DIR ($system)"
-        contender=$current
-        [ "$holder" != "$current" ] || contender=$cached/bin/cairn
-        # shellcheck disable=SC2086 # two words
-        contend "$holder" "$contender" $system
-        if [ "$system $holder" = "local 0x47504653 $current" ]; then # the release sees no lock at all
-            finish
-            expect_code 85 "$what"
-            expect_text "$err" 'on second\) has taken over' "$what"
-            pid=${pids[1]}
-        else
-            pid=${pids[1]} show=$room/contender finish
-            [ "$code" -ne 0 ] || fail "$what: the second run has succeeded"
-            show=$room/contender expect_text "$room/contender" 'is in use by another|lock.lease: ' "$what"
-            pid=${pids[0]}
-        fi
-        until_true 30 grep -q '"launch"' "$room/contended/log/events.jsonl"
-        kill -TERM "$pid" || fail "$what: no run is left"
-        finish
-    done
-done
 report

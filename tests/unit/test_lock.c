@@ -393,22 +393,13 @@ static void leftovers(void)
 
 /* ---------------------------------------------------------------- other releases */
 
-static void save_old_lease(const char *on, int count)
-{
-    char line[100];
-
-    host = on;
-    (void)snprintf(line, sizeof line, "cairn-lease 1 id 1 host %016" PRIx64 " count %d", cairn_place_host(), count);
-    sample_save(inside("lock.lease"), line, strlen(line));
-}
-
-static void earlier_release(void)
+static void flock_alone(void)
 {
     cairn_lock *lock = NULL;
     cairn_error error;
 
     begin(WORKS);
-    end(start_stopped_holder("a")); /* that release ignores this lease */
+    end(start_stopped_holder("a")); /* the lease is not that of the flock's holder */
     const int fd = flock_file("process 7 on c");
     CU_ASSERT_EQUAL(contend("b", 0, &lock, &error), CAIRN_E_BUSY);
     CU_ASSERT_EQUAL(contend("b", 0, &lock, &error), CAIRN_E_BUSY);
@@ -417,17 +408,8 @@ static void earlier_release(void)
     sample_remove(folder);
 
     begin(NO_EFFECT);
-    save_old_lease("a", 1);
-    CU_ASSERT_EQUAL(try_once("a"), CAIRN_OK);
-    save_old_lease("a", 1);
-    CU_ASSERT_EQUAL(try_once("b"), CAIRN_E_AGAIN);
-    save_old_lease("a", 2);
-    CU_ASSERT_EQUAL(try_once("b"), CAIRN_E_BUSY);
-    while (cairn_lock_take(&lock, path, SHORT, NULL) != CAIRN_OK) {
-        cairn_sleep(0.01);
-    }
-    CU_ASSERT_NOT_EQUAL(access(inside("lock.lease"), F_OK), 0); /* so that its holder notices */
-    cairn_lock_release(lock);
+    sample_save(inside("lock.lease"), "cairn-lease 1", 13); /* what release 0.2.0 leaves */
+    CU_ASSERT_EQUAL(try_once("b"), CAIRN_OK);
     sample_remove(folder);
 }
 
@@ -641,6 +623,6 @@ UNIT_MAIN("lock", {"a live holder", live_holder}, {"a killed holder", killed_hol
           {"a flock that outlives its host", flock_outlives_host}, {"racing takers", racing_takers},
           {"lost replies", lost_replies}, {"a directory that is copied or removed", copied_or_removed},
           {"a directory that is removed during a pause", removed_during_pause}, {"leftovers", leftovers},
-          {"an earlier release", earlier_release}, {"a stored lease", stored_lease}, {"a later release", later_release},
+          {"a flock alone", flock_alone}, {"a stored lease", stored_lease}, {"a later release", later_release},
           {"a cached list", cached_list}, {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
           {"a lease that is freed for another taker", freed_for_another_taker}, {"paused acceptors", paused_acceptors})

@@ -24,8 +24,6 @@
 #define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor, or a script's helpers */
 #define POLL_SECONDS   0.05
 #define STEP_SECONDS   5.0 /* between two renewals of a step's lease, since there may be many */
-#define BEAT_SECONDS   3.0 /* RUNDIR_ALIVE changes every second */
-#define BEAT_BYTES     128 /* of its start, which has the time */
 #define JOB_BYTES      200
 
 typedef struct holder {
@@ -135,42 +133,14 @@ static bool has_recorded_end(const char *dir)
     return has;
 }
 
-/* Release 0.2.0 keeps no lease on GPFS, whose flock is local to a node. Only its heartbeat shows that
- * it runs on another one. */
-static bool runs_without_lease(const char *dir, const char *path, const holder *other)
-{
-    const double deadline = cairn_monotonic() + BEAT_SECONDS;
-    char alive[CAIRN_PATH_BYTES];
-    char first[BEAT_BYTES];
-    char later[BEAT_BYTES];
-
-    if (other->process.pid == 0 || other->process.is_local || cairn_lock_has_lease(path)) {
-        return false;
-    }
-    (void)cairn_rundir_path(alive, dir, RUNDIR_ALIVE, NULL);
-    (void)cairn_file_read_start(alive, first, sizeof first);
-    while (!has_recorded_end(dir) && cairn_monotonic() < deadline) {
-        cairn_sleep(2 * POLL_SECONDS);
-        if (cairn_file_read_start(alive, later, sizeof later) > 0 && strcmp(first, later) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* CAIRN_E_BUSY: it is held. CAIRN_E_AGAIN: it was held on another host, and may still be. */
-static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *options, const holder *other,
-                             cairn_error *error)
+static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *options, cairn_error *error)
 {
     char job[JOB_BYTES];
     const cairn_lock_options request = {.timeout = CAIRN_LOCK_DIR_TIMEOUT,
                                         .period = options->kind.is_step ? STEP_SECONDS : 0,
                                         .note = describe_own_job(job)};
 
-    if (!lock->has_checked_heartbeat && runs_without_lease(options->dir, lock->path, other)) {
-        return cairn_fail(error, CAIRN_E_BUSY, "%s: held; end that process", lock->path);
-    }
-    lock->has_checked_heartbeat = true;
     return cairn_lock_take_with(&lock->lease, lock->path, &request, error);
 }
 
@@ -220,7 +190,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
     double busy_since = started;
     cairn_status status;
 
-    while ((status = try_lock(lock, options, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+    while ((status = try_lock(lock, options, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         other = read_holder(path);
         const bool is_orphaned = cairn_dir_lock_is_orphaned(&other.process);
         const double now = cairn_monotonic();

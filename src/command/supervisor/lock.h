@@ -17,9 +17,8 @@ typedef struct cairn_dir_lock {
     char path[CAIRN_PATH_BYTES];
     int file; /* has the flock, which the launcher inherits; or -1 */
     cairn_lock *lease;
-    int messages;               /* the descriptor on which its loss is reported */
-    bool has_checked_heartbeat; /* of a holder without a lease */
-    char previous_holder[400];  /* "": unknown */
+    int messages;              /* the descriptor on which its loss is reported */
+    char previous_holder[400]; /* "": unknown */
 } cairn_dir_lock;
 
 /* CAIRN_E_STATE: another supervisor holds it. If one takes it over later, this process kills its job

@@ -4,7 +4,7 @@
  * The holder of PATH has a lease, which a thread renews. A lease that stays the same for `timeout`
  * seconds by a contender's own clock can be taken over. The lease of a process that has ended on the
  * contender's host is taken at once. A process remembers what it has seen from one attempt to the
- * next, so no call waits. PATH itself describes the holder, and has its flock for earlier releases. */
+ * next, so no call waits. PATH itself describes the holder, and has its flock. */
 #ifndef CAIRN_OS_LOCK_H
 #define CAIRN_OS_LOCK_H
 
@@ -33,8 +33,6 @@ cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, si
 /* Frees a lock whose lease this process has seen expire, so that another process need not wait
  * again. That one still fences the holder. CAIRN_E_AGAIN: the lease may yet expire. */
 cairn_status cairn_lock_free_expired(const char *path, double timeout);
-/* Whether the holder that PATH describes has a lease, alive or not. One of an earlier release has none. */
-bool cairn_lock_has_lease(const char *path);
 /* Whether the lock is known to have been taken over. Does no I/O. False for NULL. */
 bool cairn_lock_is_lost(cairn_lock *lock);
 /* Safe with NULL. */

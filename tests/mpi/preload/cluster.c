@@ -5,7 +5,6 @@
  *   CLUSTER_FLOCK    what flock does on files. "local" (the default): it excludes only this host, as
  *                    on GPFS. "absent": it fails, as on Lustre with noflock. "shared": it excludes
  *                    all hosts, and a host that is frozen keeps it, as a dead one does on NFS 3.
- *   CLUSTER_FS_TYPE  what fstatfs reports, by which release 0.2.0 chooses its lock.
  *   CLUSTER_FREEZE   "CALL COUNT PATTERN": a process stops itself just before its COUNTth mkdir,
  *                    rename (to a path), listing or pwrite that matches, having written
  *                    its id into the file CLUSTER_BOOT_ID.frozen. Only one process does. */
@@ -24,7 +23,6 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
-#include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -117,17 +115,6 @@ int flock(int fd, int how)
         return -1;
     }
     return lock_on_host(fd, how);
-}
-
-int fstatfs(int fd, struct statfs *about)
-{
-    const char *const type = getenv("CLUSTER_FS_TYPE");
-    const int result = (int)syscall(SYS_fstatfs, fd, about);
-
-    if (type != NULL) {
-        about->f_type = strtol(type, NULL, 0);
-    }
-    return result;
 }
 
 /* Open MPI needs the real name. */

@@ -17,7 +17,6 @@ struct cairn_lock {
     int file;
     uint64_t home[2]; /* the device and the inode of the directory that has PATH */
     bool has_flock;
-    bool bars_old_releases; /* PATH.lease is a directory */
     atomic_bool is_lost;
     pthread_t thread;
     bool has_thread;

@@ -37,12 +37,6 @@ static cairn_status refuse(const cairn_lock_survey *survey, cairn_status status,
     return cairn_fail(error, status, "%s: held by %s; end that process", path, holder);
 }
 
-static const char *old_lease_of(const cairn_lock *lock, char path[static CAIRN_PATH_BYTES])
-{
-    (void)cairn_path_format(path, NULL, "%s" OLD_LEASE_SUFFIX, lock->path);
-    return path;
-}
-
 /* The step that decides between contenders. CAIRN_E_AGAIN: another one was faster. */
 static cairn_status win_lease(cairn_lock *lock, const cairn_lock_survey *survey, cairn_lease_name lease,
                               cairn_error *error)
@@ -72,28 +66,6 @@ static cairn_status win_lease(cairn_lock *lock, const cairn_lock_survey *survey,
     return CAIRN_OK;
 }
 
-/* Where an earlier release does not trust flock, it creates PATH.lease, and a directory of that name
- * stops it. But a holder of that release notices a takeover only if the name is gone. */
-static cairn_status bar_old_releases(cairn_lock *lock, const cairn_lock_survey *survey)
-{
-    char path[CAIRN_PATH_BYTES];
-    struct stat about;
-
-    (void)old_lease_of(lock, path);
-    if (survey->has_old_lease) {
-        (void)unlink(path);
-        if (survey->has_expired) {
-            return CAIRN_OK;
-        }
-    }
-    if (mkdir(path, CAIRN_DIRECTORY_MODE) != 0 && errno == EEXIST && stat(path, &about) == 0 &&
-        !S_ISDIR(about.st_mode)) {
-        return CAIRN_E_AGAIN; /* one has just come */
-    }
-    lock->bars_old_releases = true;
-    return CAIRN_OK;
-}
-
 static bool open_with_flock(cairn_lock *lock, const char *path)
 {
     cairn_close(&lock->file);
@@ -103,7 +75,7 @@ static bool open_with_flock(cairn_lock *lock, const char *path)
 }
 
 /* Leaves the flock of a dead host with the old file. The new file arrives with its flock, except on
- * BeeGFS, which moves no open file to another directory. There, all releases heed the lease. */
+ * BeeGFS, which moves no open file to another directory. There, the lease alone decides. */
 static cairn_status replace_file(cairn_lock *lock, cairn_error *error)
 {
     char temporary[CAIRN_PATH_BYTES];
@@ -156,10 +128,12 @@ static cairn_status settle(cairn_lock *lock, const cairn_lock_survey *survey, co
 {
     const uint64_t unfenced = lock->lease.flags & LEASE_UNFENCED;
     const int failure = survey->name[0] != '\0' ? cairn_lease_sweep(lock->directory) : 0;
-    cairn_status status = failure == 0 ? bar_old_releases(lock, survey)
-                                       : cairn_fail_errno(error, failure, lock->directory, "remove temporary files");
 
-    status = status == CAIRN_OK ? cairn_lock_start_renewing(lock, error) : status;
+    if (failure != 0) {
+        return cairn_fail_errno(error, failure, lock->directory, "remove temporary files");
+    }
+    cairn_status status = cairn_lock_start_renewing(lock, error);
+
     if (status == CAIRN_OK && (survey->flock == FLOCK_BUSY || survey->has_expired)) {
         status = replace_file(lock, error);
         status = status == CAIRN_OK ? change_lease(lock, unfenced, text, error) : status;
@@ -269,9 +243,6 @@ static void give_up_lease(cairn_lock *lock)
         abandoned.pid = 0;
         (void)cairn_lock_renew_as(lock, abandoned);
         return;
-    }
-    if (lock->bars_old_releases && cairn_lock_verify(lock, NULL) == CAIRN_OK) {
-        (void)rmdir(old_lease_of(lock, path));
     }
     (void)unlink(cairn_path_join(path, lock->directory, cairn_lease_format(name, &lock->lease)));
     (void)rmdir(lock->directory);

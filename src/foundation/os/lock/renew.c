@@ -170,21 +170,9 @@ void cairn_lock_leave(cairn_lock *lock, const sigset_t *mask)
     }
 }
 
-/* Where flock is local to a host, an earlier release may see neither it nor the lease, and then
- * writes its own description into PATH. */
-static bool has_intruder(const cairn_lock *lock)
-{
-    char line[CAIRN_LOCK_TEXT_BYTES] = "";
-
-    (void)cairn_pread_all(lock->file, line, sizeof line - 1, 0);
-    line[strcspn(line, "\n")] = '\0';
-    return cairn_starts_with(line, "process ") && cairn_lease_digest(line) != lock->lease.text;
-}
-
 void cairn_lock_end_if_lost(cairn_lock *lock)
 {
-    if (lock->on_loss != NULL && (lock->is_lost || has_intruder(lock))) {
-        lock->is_lost = true;
+    if (lock->on_loss != NULL && lock->is_lost) {
         set_guard(now());
         lock->on_loss(lock->context);
     }

@@ -20,8 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define OLD_LEASE_BYTES 256
-#define CACHE_SECONDS   90.0 /* longer than a client keeps the list of a directory */
+#define CACHE_SECONDS 90.0 /* longer than a client keeps the list of a directory */
 
 typedef enum verdict { HOLDER_GONE, HOLDER_ALIVE, HOLDER_UNKNOWN } verdict;
 
@@ -140,7 +139,7 @@ static bool predates_boot(const cairn_lock_survey *survey, const char *directory
     struct stat about;
 
     return survey->lease.kernel != 0 && survey->self.kernel != 0 && survey->lease.kernel != survey->self.kernel &&
-           !survey->has_old_lease && survey->lease.text == cairn_lease_digest(survey->holder) && host != NULL &&
+           survey->lease.text == cairn_lease_digest(survey->holder) && host != NULL &&
            strcmp(host + 1, cairn_host_name(here)) == 0 && stat(directory, &about) == 0 &&
            (double)about.st_mtime + 1 < booted;
 }
@@ -182,22 +181,6 @@ static verdict judge_lease(const cairn_lock_survey *survey)
     return knows_pid ? HOLDER_UNKNOWN : HOLDER_GONE;
 }
 
-/* `line` is "cairn-lease 1 id ID host HOST count COUNT ...". Its holder had the flock. */
-static verdict judge_old_lease(const cairn_lock_survey *survey, const char *line)
-{
-    uint64_t id = 0;
-    uint64_t host = 0;
-
-    if (!survey->has_old_lease) {
-        return HOLDER_GONE;
-    }
-    if (cairn_take_text(&line, "cairn-lease 1 id ") && cairn_take_hex(&line, &id) && cairn_take_text(&line, " host ") &&
-        cairn_take_hex(&line, &host) && host == cairn_place_host() && survey->flock != FLOCK_ABSENT) {
-        return survey->flock == FLOCK_BUSY ? HOLDER_ALIVE : HOLDER_GONE;
-    }
-    return HOLDER_UNKNOWN;
-}
-
 /* ---------------------------------------------------------------- all together */
 
 static cairn_flock_result try_flock(int file, int operation)
@@ -211,14 +194,14 @@ static cairn_flock_result try_flock(int file, int operation)
     return FLOCK_FREE;
 }
 
-/* Whether a busy flock may be one that a dead host has left. A holder of an earlier release may have
- * no lease at all, and is told from the lease's holder by what it has written into PATH. */
-static bool may_break_flock(const cairn_lock_survey *survey, verdict of_lease, verdict of_old_lease)
+/* Whether a busy flock may be one that a dead host has left. It is that of the lease's holder only if
+ * that has described itself in PATH. */
+static bool may_break_flock(const cairn_lock_survey *survey, verdict of_lease)
 {
-    if (survey->lease.id != 0 && survey->lease.text == cairn_lease_digest(survey->holder)) {
-        return of_lease == HOLDER_UNKNOWN || (survey->lease.flags & LEASE_HAS_FLOCK) == 0;
+    if (survey->lease.id == 0 || survey->lease.text != cairn_lease_digest(survey->holder)) {
+        return false;
     }
-    return of_old_lease == HOLDER_UNKNOWN;
+    return of_lease == HOLDER_UNKNOWN || (survey->lease.flags & LEASE_HAS_FLOCK) == 0;
 }
 
 cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int file, int operation, double timeout,
@@ -226,8 +209,6 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
 {
     const double began = cairn_monotonic();
     char directory[CAIRN_PATH_BYTES];
-    char old_path[CAIRN_PATH_BYTES];
-    char old_lease[OLD_LEASE_BYTES + 1];
 
     *survey = (cairn_lock_survey){.flock = try_flock(file, operation), .self = cairn_lease_of_self(path, file)};
     (void)cairn_pread_all(file, survey->holder, sizeof survey->holder - 1, 0);
@@ -244,27 +225,20 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
         survey->lease = (cairn_lease_name){0};
     }
 
-    (void)cairn_path_format(old_path, NULL, "%s" OLD_LEASE_SUFFIX, path);
-    survey->has_old_lease = cairn_file_read_start(old_path, old_lease, sizeof old_lease) >= 0;
-    if (!survey->has_old_lease && errno != ENOENT && errno != EISDIR && errno != ESTALE) {
-        return cairn_fail_errno(error, errno, old_path, "read");
-    }
-
     const verdict of_lease = judge_lease(survey);
-    const verdict of_old_lease = judge_old_lease(survey, old_lease);
-    if (of_lease == HOLDER_ALIVE || of_old_lease == HOLDER_ALIVE) {
+    if (of_lease == HOLDER_ALIVE) {
         return CAIRN_E_BUSY;
     }
-    if (survey->flock == FLOCK_BUSY && !may_break_flock(survey, of_lease, of_old_lease)) {
+    if (survey->flock == FLOCK_BUSY && !may_break_flock(survey, of_lease)) {
         survey->is_flock_only = true;
         return CAIRN_E_BUSY;
     }
-    if (of_lease == HOLDER_GONE && of_old_lease == HOLDER_GONE) {
+    if (of_lease == HOLDER_GONE) {
         cairn_lock_forget(path);
         return CAIRN_OK;
     }
     const bool is_stale = survey->name[0] != '\0' && is_outdated(directory, survey->name);
-    const uint64_t state = cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease);
+    const uint64_t state = cairn_lease_digest(survey->name);
     const cairn_status status = watch(key_of(path, (char[CAIRN_PATH_BYTES]){0}), state, is_stale, began, timeout);
 
     survey->has_expired =
@@ -279,18 +253,6 @@ int cairn_lock_open(const char *path, int flags)
 
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, path));
     return open(path, flags | O_CLOEXEC, CAIRN_FILE_MODE);
-}
-
-bool cairn_lock_has_lease(const char *path)
-{
-    char directory[CAIRN_PATH_BYTES];
-    char holder[CAIRN_LOCK_TEXT_BYTES];
-    char name[LEASE_NAME_BYTES];
-    cairn_lease_name lease;
-
-    (void)cairn_path_format(directory, NULL, "%s" LEASE_DIRECTORY, path);
-    return cairn_file_read_line(path, holder, sizeof holder) && cairn_lease_find(directory, name) == 0 &&
-           cairn_lease_parse(name, &lease) && lease.text == cairn_lease_digest(holder);
 }
 
 cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes)

@@ -5,10 +5,6 @@
 #include "foundation/os/lock.h"
 #include "foundation/os/lock/lease.h"
 
-/* After PATH: the lease of releases up to 0.2.0, a file with a counter. They keep it only on file
- * systems whose flock they do not trust. */
-#define OLD_LEASE_SUFFIX ".lease"
-
 typedef enum cairn_flock_result { FLOCK_ABSENT, FLOCK_FREE, FLOCK_BUSY } cairn_flock_result;
 
 typedef struct cairn_lock_survey {
@@ -19,7 +15,6 @@ typedef struct cairn_lock_survey {
     bool has_directory;
     char name[LEASE_NAME_BYTES]; /* of the lease; "": there is none */
     cairn_lease_name lease;      /* zeros unless the name has a known format */
-    bool has_old_lease;
 
     bool has_expired;   /* the holder is silent, and may be alive */
     bool is_flock_only; /* nothing but its flock shows that there is a holder */
