@@ -102,7 +102,7 @@ def hold():
         return
     nested = ["--nested"] if _is_held() else []
     # A line ends the hold, because forked children may keep the pipe open.
-    holder = _start("--hold", *nested, "/bin/sh", "-c", "echo; read -r line")
+    holder = _start("hold", *nested, "/bin/sh", "-c", "echo; read -r line")
     if not holder.stdout.readline():
         _finish(holder)
     holders = vars(_this_thread).setdefault("holders", [])

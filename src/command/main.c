@@ -287,10 +287,10 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "help") == 0) {
         return help_with(argv[2]);
     }
-    if (strcmp(argv[1], "--hold") == 0 || strcmp(argv[1], "--debug") == 0) {
-        return run_command(argv[1] + 2, argc - 1, argv + 1);
+    if (strcmp(argv[1], "--hold") == 0) { /* under_cairn.py calls this in the images of release 0.5.0 */
+        return run_command("hold", argc - 1, argv + 1);
     }
-    const int code = cairn_cli_is_users_program(argv[1]) ? NOT_A_COMMAND : run_command(argv[1], argc - 1, argv + 1);
+    const int code = run_command(argv[1], argc - 1, argv + 1);
 
     return code != NOT_A_COMMAND ? code : finish("run", cairn_cli_front(argc, argv, names));
 }

@@ -117,17 +117,6 @@ expect_code 85 "$what"
 run_to 0 cairn --interval off "$job"
 expect_results held 'left 0'
 
-what="a program named hold"
-printf '#!/bin/sh\necho "mine $*"\n' >"$work/hold"
-chmod a+rx "$work/hold"
-must cairn hold echo on
-expect_said '^mine echo on$'
-must cairn --interval off hold on
-expect_said '^mine on$'
-must cairn --hold echo on
-expect_said '^on$'
-rm "$work/hold"
-
 command -v python3 >/dev/null || report
 cp "$top/packaging/python/under_cairn.py" "$work"
 cat >"$work/part.py" <<'EOF'

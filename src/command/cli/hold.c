@@ -45,8 +45,7 @@ const cairn_usage cairn_hold_usage = {
     .synopsis = "cairn hold [OPTIONS] COMMAND [ARGS]",
     .about = "Run COMMAND, and take no snapshot of the job until it has ended. A stop waits for it, but only for the "
              "grace period. If a snapshot or a stop is due, COMMAND waits for that first. Outside a job, COMMAND just "
-             "runs.\n"
-             "If you have a program named hold, `cairn hold` runs that. `cairn --hold` always means this command.",
+             "runs.",
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_JOB,

@@ -120,20 +120,12 @@ static const char *find_meant(const char *word)
     return NULL;
 }
 
-bool cairn_cli_is_users_program(const char *word)
-{
-    return is_listed(word, " hold debug ") && cairn_names_program(word);
-}
-
 bool cairn_cli_refuse_reserved(const char *word, const char *const *commands)
 {
     const char *const cairn = cairn_program_name();
     const char *const meant = find_meant(word);
     char path[CAIRN_PATH_BYTES];
 
-    if (cairn_cli_is_users_program(word)) {
-        return false;
-    }
     for (const char *const *left_out = cairn_left_out_commands; *left_out != NULL; left_out += 2) {
         if (strcmp(word, left_out[0]) == 0) {
             fprintf(stderr, "cairn: %s: this command was left out of the build; it needs %s\n", word, left_out[1]);

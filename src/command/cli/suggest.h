@@ -23,8 +23,5 @@ int cairn_cli_no_such_command(const char *word, const char *const *commands);
 void cairn_cli_imply_command(void);
 /* Prints "cairn: COMMAND: " on standard error, or only "cairn: " if the command is implied. */
 void cairn_cli_begin_message(const char *command);
-/* Whether the word names a command that some releases lack, and also a program. Those releases run
- * the program, so it takes precedence. */
-bool cairn_cli_is_users_program(const char *word);
 
 #endif

@@ -245,13 +245,12 @@ static bool check_hosts(supervisor *s)
 static void suggest_debugger(supervisor *s, uint64_t step, uint32_t rank, uint64_t snapshot)
 {
     const char *const dir = s->options.dir;
-    char words[80] = "";
+    char words[80] = "debug";
     char command[CAIRN_SHELL_COMMAND_BYTES];
 
     if (snapshot == 0 || cairn_is_rehearsed(dir) || cairn_debugging_read(dir).is_on) {
         return;
     }
-    (void)cairn_text_append(words, sizeof words, "%sdebug", cairn_names_program("debug") ? "--" : "");
     if (cairn_step_count(dir) > 0) {
         (void)cairn_text_append(words, sizeof words, " --step %" PRIu64, step);
     }

@@ -62,8 +62,7 @@ const cairn_usage cairn_debug_usage = {
     .rows = rows,
     .notes = "A run that is running or names its state is refused as a usage error.\n"
              "The copy may change no file outside its working directory, except for new temporary files. After "
-             "--share-temporary, the run itself may need --force to resume.\n"
-             "A program named debug, here or in PATH, takes precedence. `cairn --debug` is always this command.",
+             "--share-temporary, the run itself may need --force to resume.",
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
     .examples = examples,

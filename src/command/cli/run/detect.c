@@ -6,7 +6,6 @@
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/run_record.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
@@ -401,7 +400,7 @@ bool run_is_launcher(const char *const *job)
 
 /* Finds the first executable among a launcher's arguments. Returns NULL if the job is no launcher, or
  * there is none. */
-static const char *const *find_launched(const char *const *job, bool skips_values)
+static const char *const *find_launched(const char *const *job)
 {
     const char *const *const launcher = skip_prefixes(job);
     char path[CAIRN_PATH_BYTES];
@@ -412,7 +411,7 @@ static const char *const *find_launched(const char *const *job, bool skips_value
         if (values > 0) {
             values--;
         } else if (**word == '-') {
-            values = skips_values ? cairn_preview_count_values(cairn_path_base(*launcher), *word) : 0;
+            values = cairn_preview_count_values(cairn_path_base(*launcher), *word);
         } else if (cairn_find_in_path(*word, path) || cairn_find_in_path(cairn_path_join(here, ".", *word), path)) {
             return word;
         }
@@ -420,23 +419,11 @@ static const char *const *find_launched(const char *const *job, bool skips_value
     return NULL;
 }
 
-static const char *name_of(const char *const *job, bool skips_values)
-{
-    const char *const *const launched = find_launched(job, skips_values);
-
-    return cairn_path_base(launched != NULL ? *launched : job[0]);
-}
-
-static const char *const *program_of(const char *const *job, bool skips_values)
-{
-    const char *const *const launched = find_launched(job, skips_values);
-
-    return skip_prefixes(launched != NULL ? launched : job);
-}
-
 const char *const *run_program_of(const char *const *job)
 {
-    return program_of(job, true);
+    const char *const *const launched = find_launched(job);
+
+    return skip_prefixes(launched != NULL ? launched : job);
 }
 
 /* The name must not depend on which files exist, since the job may create or remove some. */
@@ -469,27 +456,14 @@ static const char *script_name_of(const char *const *program)
     return name;
 }
 
-/* Earlier releases took a value such as that of `--map-by node` for the program, if one had that
- * name. A run that they have left unfinished keeps its DIR. */
-static const char *choose_name(const char *name, const char *released)
-{
-    char dir[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-    const bool is_unfinished = strcmp(name, released) != 0 &&
-                               cairn_path_format(dir, NULL, "cairn-%s", released) == CAIRN_OK &&
-                               cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished &&
-                               record->argument_count > 0 && run_is_launcher((const char *const *)record->arguments);
-
-    cairn_run_record_free(record);
-    return is_unfinished ? released : name;
-}
-
 const char *run_name_of(const char *const *job)
 {
-    return choose_name(name_of(job, true), name_of(job, false));
+    const char *const *const launched = find_launched(job);
+
+    return cairn_path_base(launched != NULL ? *launched : job[0]);
 }
 
 const char *run_script_name_of(const char *const *job)
 {
-    return choose_name(script_name_of(program_of(job, true)), script_name_of(program_of(job, false)));
+    return script_name_of(run_program_of(job));
 }

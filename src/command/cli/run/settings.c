@@ -89,6 +89,9 @@ static int refuse_option(const run_settings *settings, const cairn_getopt *known
     if (id == '?' && strstr(of_mpirun, name) != NULL) {
         return REFUSE("%s is an option of mpirun: put it, with its value, into --mpirun-args '...'", word);
     }
+    if (id == '?' && strcmp(word, "--debug") == 0) {
+        return REFUSE("--debug: no such option; did you mean cairn debug?");
+    }
     if (id == ':' && cairn_starts_with(word, "-n")) {
         return REFUSE("%s: the number of ranks is missing", word);
     }

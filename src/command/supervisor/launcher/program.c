@@ -281,11 +281,3 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
     program->is_bundled = is_found && is_bundled(program->path);
     return is_found;
 }
-
-bool cairn_names_program(const char *name)
-{
-    char here[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-
-    return cairn_find_in_path(name, path) || cairn_find_in_path(cairn_path_join(here, ".", name), path);
-}

@@ -69,7 +69,4 @@ const char *cairn_find_resume_script(char path[CAIRN_PATH_BYTES]);
 /* Resolves an existing path that is relative to the directory of the running `cairn`. */
 bool cairn_resolve_installed(const char *relative, char path[CAIRN_PATH_BYTES]);
 
-/* Whether a program of this name is in PATH, or in the current directory. */
-bool cairn_names_program(const char *name);
-
 #endif

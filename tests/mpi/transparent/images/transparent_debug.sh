@@ -154,15 +154,12 @@ run "${as_user[@]}" "$cairn" resume
 expect_code 139 "$what"
 [ "$(xargs <"$work/history")" = 'early after the gate' ] || fail "$what: $(cat "$work/history")"
 
-what='a program named debug'
-printf '#!/bin/sh\necho my own\n' >"$work/debug" && chmod 755 "$work/debug"
-run "${as_user[@]}" "PATH=$work:$PATH" "$cairn" debug
-expect_text "$out" '^my own$' "$what"
-run "${as_user[@]}" "$cairn" --debug --rank 2 "$dir"
+what='a rank that the run lacks'
+run "${as_user[@]}" "$cairn" debug --rank 2 "$dir"
 expect_text "$err" 'the ranks are 0 to 1' "$what"
 
 what='cairn rm after a killed command'
-rm -rf "$work/debug" "$work/cairn-debug" && chmod 755 "$work/sealed"
+chmod 755 "$work/sealed"
 begin_gdb 1
 must_kill "$pid"
 finish
