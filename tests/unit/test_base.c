@@ -178,7 +178,6 @@ static void times_have_units(void)
                  {"2d", 172800}, {"1.5h", 5400}, {"1h30m", 5400}, {"1d1h1m1s", 90061}};
     static const char *const invalid[] = {"",      "m",   "10ms", "1h30", "30m1h", "1m1m", "-1m",
                                           "1h-5m", "1 h", "10M",  "infs", "nan",   "3d"};
-    cairn_pack plain = {0};
     double seconds = 0;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(valid); i++) {
@@ -188,9 +187,6 @@ static void times_have_units(void)
     for (size_t i = 0; i < CAIRN_COUNT_OF(invalid); i++) {
         CU_ASSERT_FALSE(cairn_parse_duration(invalid[i], 0, 2e5, &seconds));
     }
-    cairn_durations_to_seconds(&plain, "shared=1h30m,local=1e1,memory=off,flush=1mx");
-    CU_ASSERT_STRING_EQUAL(cairn_pack_string(&plain), "shared=5400,local=1e1,memory=off,flush=1mx");
-    free(plain.data);
 }
 
 UNIT_MAIN("base", {"arrays grow", arrays_keep_their_elements}, {"zeroed", added_elements_can_be_zeroed},

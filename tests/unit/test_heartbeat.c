@@ -163,60 +163,6 @@ static void torn_and_wrong_lines(void)
     sample_remove(folder);
 }
 
-/* As processes of earlier versions write it. */
-static void older_formats(void)
-{
-    static const struct {
-        size_t bytes;
-        const char *text;
-        int result;
-    } lines[] = {
-        {352,
-         "cairn-beat 3 launch 4 pid 77 host n1 phase finished activity 9 step 8 done 1 total 2 attempt 3 lost 0 held 0 "
-         "exit -",
-         -1},
-        {400,
-         "cairn-beat 4 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
-         "attempt 3 lost 0 held 0 vote votes result 5 exit -",
-         5},
-        {480,
-         "cairn-beat 5 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
-         "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - exit -",
-         5},
-        {496,
-         "cairn-beat 6 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
-         "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - rank - exit -",
-         5},
-        {528,
-         "cairn-beat 7 launch 4 pid 77 host n1 place 0000000000000001 phase finished activity 9 step 8 done 1 total 2 "
-         "attempt 3 lost 0 held 0 vote votes result 5 messages 0 bytes 0 took - rank - wrapper 0 early 0 exit -",
-         5},
-    };
-
-    begin();
-    CU_ASSERT_EQUAL(cairn_rundir_numbered(path, folder, RUNDIR_OLD_HEARTBEAT, 3, NULL), CAIRN_OK);
-    CU_ASSERT_PTR_NOT_NULL(strstr(path, "/status/process-000003"));
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
-        char line[CAIRN_HEARTBEAT_BYTES];
-        cairn_heartbeat back;
-
-        memset(line, ' ', sizeof line);
-        memcpy(line, lines[i].text, strlen(lines[i].text));
-        line[lines[i].bytes - 1] = '\n';
-        sample_save(path, line, lines[i].bytes);
-        CU_ASSERT_FATAL(read_one(4, &back));
-        CU_ASSERT_EQUAL(back.process, 3);
-        CU_ASSERT_EQUAL(back.pid, 77);
-        CU_ASSERT_EQUAL(back.phase, CAIRN_PHASE_FINISHED);
-        CU_ASSERT_EQUAL(back.result, lines[i].result);
-        CU_ASSERT_EQUAL(back.messages, 0);
-        CU_ASSERT_EQUAL(back.rank, -1);
-        CU_ASSERT_FALSE(cairn_heartbeat_is_near(&back));
-        CU_ASSERT_FALSE(cairn_heartbeat_succeeded(&back));
-    }
-    sample_remove(folder);
-}
-
 static void hosts_have_a_file_each(void)
 {
     struct stat found;
@@ -283,6 +229,6 @@ static void only_near_ones_have_ids_here(void)
 }
 
 UNIT_MAIN("heartbeat", {"round trip", round_trip}, {"odd host", odd_host_stays_one_word},
-          {"torn and wrong lines", torn_and_wrong_lines}, {"older formats", older_formats},
-          {"a file a host", hosts_have_a_file_each}, {"removed file", a_removed_file_is_made_again},
-          {"who succeeded", who_succeeded}, {"near ones", only_near_ones_have_ids_here})
+          {"torn and wrong lines", torn_and_wrong_lines}, {"a file a host", hosts_have_a_file_each},
+          {"removed file", a_removed_file_is_made_again}, {"who succeeded", who_succeeded},
+          {"near ones", only_near_ones_have_ids_here})

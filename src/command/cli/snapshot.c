@@ -98,8 +98,7 @@ static int make_request(const char *dir, char *reply_path)
             return status == CAIRN_OK ? -1 : cairn_cli_fail("snapshot", &error);
         }
         if (cairn_monotonic() - started > START_SECONDS) {
-            return fail(dir, CAIRN_EXIT_FAILURE,
-                        "the job runs under plain mpirun or an earlier Cairn: send that process SIGUSR1 instead");
+            return fail(dir, CAIRN_EXIT_FAILURE, "the job runs under plain mpirun: send that process SIGUSR1 instead");
         }
         cairn_sleep(POLL_SECONDS);
     }

@@ -70,8 +70,7 @@ static cairn_status ask(survey *s, cairn_error *error)
     if ((status != CAIRN_OK || requests_so_far(s) == previous_request) && cairn_stacks_request_take(s->dir) &&
         status == CAIRN_OK) {
         status = cairn_fail(error, CAIRN_E_TIMEOUT,
-                            "`cairn run` has not read the request in %g s: it is stopped, busy or of an older release",
-                            s->timeout);
+                            "`cairn run` has not read the request in %g s: it is stopped or busy", s->timeout);
     }
     return status;
 }

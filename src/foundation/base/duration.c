@@ -55,25 +55,6 @@ bool cairn_parse_duration(const char *text, double min, double max, double *seco
     return true;
 }
 
-void cairn_durations_to_seconds(cairn_pack *out, const char *text)
-{
-    while (*text != '\0') {
-        const size_t length = strcspn(text, ",=");
-        const char *end = text;
-        double seconds;
-
-        if (take_with_units(&end, &seconds) && end == text + length) {
-            cairn_pack_printf(out, "%.15g", seconds);
-        } else {
-            cairn_pack_bytes(out, text, length);
-        }
-        text += length;
-        if (*text != '\0') {
-            cairn_pack_bytes(out, text++, 1);
-        }
-    }
-}
-
 const char *cairn_format_duration(char text[CAIRN_DURATION_BYTES], double seconds)
 {
     static const char *const names[CAIRN_COUNT_OF(units)] = {"d", "h", "min", "s"};

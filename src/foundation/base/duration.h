@@ -12,10 +12,6 @@
 bool cairn_take_duration(const char **at, double *seconds);
 bool cairn_parse_duration(const char *text, double min, double max, double *seconds);
 
-/* Appends `text` with plain seconds for each time with units that is all of it, or a value in a
- * list such as "shared=10m,local=1m". */
-void cairn_durations_to_seconds(cairn_pack *out, const char *text);
-
 /* Writes seconds for people, such as "250 ms", "5 min 10 s" or "3 d 4 h", and returns `text`. */
 #define CAIRN_DURATION_BYTES 32
 const char *cairn_format_duration(char text[CAIRN_DURATION_BYTES], double seconds);

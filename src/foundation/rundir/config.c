@@ -42,11 +42,6 @@ bool cairn_config_is_forwarded(cairn_config variable)
     return definitions[variable].forwarded;
 }
 
-bool cairn_config_has_times(cairn_config variable)
-{
-    return definitions[variable].has_times;
-}
-
 const char *cairn_config_text(cairn_config variable)
 {
     return getenv(definitions[variable].name);

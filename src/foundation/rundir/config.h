@@ -29,8 +29,6 @@ typedef enum cairn_config {
 const char *cairn_config_name(cairn_config variable);
 /* Whether the launcher is to pass the variable on to ranks on other hosts. */
 bool cairn_config_is_forwarded(cairn_config variable);
-/* Whether its type is TIME or TIMES. */
-bool cairn_config_has_times(cairn_config variable);
 
 /* Returns the value, or NULL if the variable is not set. */
 const char *cairn_config_text(cairn_config variable);

@@ -1,18 +1,15 @@
 /* The line of a heartbeat. */
 #include "foundation/rundir/heartbeat.h"
 
-#include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
-#define OLDEST_FORMAT 3
-#define UNKNOWN       UINT64_MAX
+#define UNKNOWN UINT64_MAX
 
-/* The length of a line in each format, from the oldest on. */
-static const size_t line_bytes[] = {352, 400, 480, 496, 528, CAIRN_HEARTBEAT_BYTES};
 static const char *const phase_texts[] = {"starting", "running", "finishing", "finished"};
 static const char *const vote_texts[] = {"unknown", "learns", "votes", "over"};
 
@@ -90,7 +87,7 @@ static unsigned take_choice(const char **at, const char *label, const char *cons
     return 0;
 }
 
-static bool take_origin(const char **at, uint64_t format, cairn_heartbeat *heartbeat)
+static bool take_origin(const char **at, cairn_heartbeat *heartbeat)
 {
     const size_t length = cairn_take_text(at, " host ") ? strcspn(*at, " ") : 0;
 
@@ -99,8 +96,8 @@ static bool take_origin(const char **at, uint64_t format, cairn_heartbeat *heart
     }
     memcpy(heartbeat->host, *at, length);
     *at += length;
-    return format < 4 || (cairn_take_text(at, " place ") && strspn(*at, "0123456789abcdef") == 16 &&
-                          cairn_take_hex(at, &heartbeat->place));
+    return cairn_take_text(at, " place ") && strspn(*at, "0123456789abcdef") == 16 &&
+           cairn_take_hex(at, &heartbeat->place);
 }
 
 /* A line that is read while it is overwritten may be a mixture of two. */
@@ -113,17 +110,17 @@ static bool take_check(const char **at, const char *line)
 }
 
 /* UNKNOWN becomes -1 in a signed field. */
-static bool parse(const char *line, uint64_t format, cairn_heartbeat *heartbeat)
+static bool parse(const char *line, cairn_heartbeat *heartbeat)
 {
     const char *at = line;
 
-    *heartbeat = (cairn_heartbeat){.result = -1, .rank = -1};
-    if (take_number(&at, "cairn-beat ", UINT64_MAX) != format) {
+    *heartbeat = (cairn_heartbeat){0};
+    if (!cairn_take_text(&at, "cairn-beat 8")) {
         return false;
     }
     heartbeat->launch = (uint32_t)take_number(&at, " launch ", UINT32_MAX);
     heartbeat->pid = (int64_t)take_number(&at, " pid ", INT64_MAX);
-    if (!take_origin(&at, format, heartbeat)) {
+    if (!take_origin(&at, heartbeat)) {
         return false;
     }
     heartbeat->phase = (cairn_phase)take_choice(&at, " phase ", phase_texts);
@@ -134,42 +131,30 @@ static bool parse(const char *line, uint64_t format, cairn_heartbeat *heartbeat)
     heartbeat->attempt = take_number(&at, " attempt ", UINT64_MAX);
     heartbeat->lost = (uint32_t)take_number(&at, " lost ", UINT32_MAX);
     heartbeat->held = take_number(&at, " held ", UINT64_MAX);
-    if (format >= 4) {
-        heartbeat->vote = (cairn_vote)take_choice(&at, " vote ", vote_texts);
-        heartbeat->result = (int)take_optional(&at, " result ", 255);
-    }
-    if (format >= 5) {
-        heartbeat->messages = take_number(&at, " messages ", UINT64_MAX);
-        heartbeat->bytes = take_number(&at, " bytes ", UINT64_MAX);
-        heartbeat->took = cairn_take_text(&at, " took -") ? 0 : take_number(&at, " took ", UINT64_MAX);
-    }
-    if (format >= 6) {
-        heartbeat->rank = (int32_t)take_optional(&at, " rank ", INT32_MAX);
-    }
-    if (format >= 7) {
-        heartbeat->wrapper = (int32_t)take_number(&at, " wrapper ", INT32_MAX);
-        heartbeat->early = (cairn_early)take_number(&at, " early ", CAIRN_EARLY_TOLD);
-    }
+    heartbeat->vote = (cairn_vote)take_choice(&at, " vote ", vote_texts);
+    heartbeat->result = (int)take_optional(&at, " result ", 255);
+    heartbeat->messages = take_number(&at, " messages ", UINT64_MAX);
+    heartbeat->bytes = take_number(&at, " bytes ", UINT64_MAX);
+    heartbeat->took = cairn_take_text(&at, " took -") ? 0 : take_number(&at, " took ", UINT64_MAX);
+    heartbeat->rank = (int32_t)take_optional(&at, " rank ", INT32_MAX);
+    heartbeat->wrapper = (int32_t)take_number(&at, " wrapper ", INT32_MAX);
+    heartbeat->early = (cairn_early)take_number(&at, " early ", CAIRN_EARLY_TOLD);
     heartbeat->exit = (int)take_optional(&at, " exit ", 255);
-    if (format >= 8) {
-        heartbeat->process = (uint32_t)take_number(&at, " process ", UINT32_MAX);
-        heartbeat->view = (uint32_t)take_number(&at, " view ", UINT32_MAX);
-    }
-    return (format < 8 || take_check(&at, line)) && at != NULL && strcmp(at + strspn(at, " "), "\n") == 0;
+    heartbeat->process = (uint32_t)take_number(&at, " process ", UINT32_MAX);
+    heartbeat->view = (uint32_t)take_number(&at, " view ", UINT32_MAX);
+    return take_check(&at, line) && at != NULL && strcmp(at + strspn(at, " "), "\n") == 0;
 }
 
 bool cairn_heartbeat_parse(const char *line, size_t bytes, cairn_heartbeat *heartbeat)
 {
     char text[CAIRN_HEARTBEAT_BYTES + 1];
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(line_bytes); i++) {
-        if (bytes == line_bytes[i]) {
-            memcpy(text, line, bytes);
-            text[bytes] = '\0';
-            return strlen(text) == bytes && parse(text, OLDEST_FORMAT + i, heartbeat);
-        }
+    if (bytes != CAIRN_HEARTBEAT_BYTES) {
+        return false;
     }
-    return false;
+    memcpy(text, line, bytes);
+    text[bytes] = '\0';
+    return strlen(text) == bytes && parse(text, heartbeat);
 }
 
 bool cairn_heartbeat_succeeded(const cairn_heartbeat *heartbeat)

@@ -10,8 +10,7 @@
  *   lost N held C vote V result R messages M bytes B took U rank N wrapper G early Y exit E
  *   process I view K check Z
  * The fields are those of cairn_heartbeat; "-" is a value that is not known, and Z is a checksum. A
- * reader accepts a line only if it is intact and of the launch that it expects. Formats 3 to 7 lack
- * some fields. Their ranks have a RUNDIR_OLD_HEARTBEAT each, and write it ten times a second.
+ * reader accepts a line only if it is intact and of the launch that it expects.
  *
  * NFS shows a write to a reader that opens the file after the writer has closed it. So a rank
  * opens, overwrites and closes. Hosts never share a file, since NFS may write back whole pages. */

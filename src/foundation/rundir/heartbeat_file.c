@@ -108,15 +108,13 @@ cairn_status cairn_heartbeat_probe(const char *dir)
 
 /* ---------------------------------------------------------------- reading */
 
-/* `process` is that of a file of an earlier format, or NULL. */
-static void add_file(cairn_heartbeats *list, const char *path, uint32_t launch, const uint64_t *process)
+static void add_file(cairn_heartbeats *list, const char *path, uint32_t launch)
 {
     cairn_lines file = read_lines(path);
     cairn_heartbeat heartbeat;
 
     while (next_heartbeat(&file, &heartbeat)) {
         if (heartbeat.launch == launch && CAIRN_RESERVE(list->of, list->capacity, list->count + 1)) {
-            heartbeat.process = process != NULL ? (uint32_t)*process : heartbeat.process;
             list->of[list->count++] = heartbeat;
         }
     }
@@ -163,7 +161,7 @@ cairn_heartbeats cairn_heartbeats_read_near(const char *dir, uint32_t launch)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_numbered(path, dir, RUNDIR_HEARTBEATS, this_place(), NULL);
-    add_file(&list, path, launch, NULL);
+    add_file(&list, path, launch);
     return sorted(list);
 }
 
@@ -173,15 +171,12 @@ cairn_heartbeats cairn_heartbeats_read(const char *dir, uint32_t launch)
     cairn_heartbeats list = {0};
     char status[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    uint64_t process;
 
     (void)cairn_rundir_path(status, dir, RUNDIR_STATUS, NULL);
     CAIRN_DIR_EACH(entry, status) {
         if (cairn_rundir_match(entry.name, RUNDIR_HEARTBEATS, NULL)) {
             list.hosts++;
-            add_file(&list, cairn_path_join(path, status, entry.name), launch, NULL);
-        } else if (cairn_rundir_match(entry.name, RUNDIR_OLD_HEARTBEAT, &process) && process <= UINT32_MAX) {
-            add_file(&list, cairn_path_join(path, status, entry.name), launch, &process);
+            add_file(&list, cairn_path_join(path, status, entry.name), launch);
         }
     }
     return sorted(list);

@@ -195,7 +195,8 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &size);
-    const int is_relaunch = getenv("CAIRN_REASON") != NULL;
+    const char *const launch = getenv("CAIRN_LAUNCH");
+    const int is_relaunch = launch != NULL && strcmp(launch, "0") != 0;
     cairn_process *process = cairn_mpi_process();
 
     set_up();

@@ -3,14 +3,12 @@
 # wide
 # covers: CMakeLists.txt src/CMakeLists.txt src/package include tests/mpi/package/parent
 # Cairn as a part of another build, in C++ alone, from a tree without .git, with a shared libcairn:
-# what that build is spared, what the library shows, and that programs run with it that were built
-# with the first released headers (tests/released/include). The objects are those of this build:
-# only what links them is new.
+# what that build is spared, and what the library shows. The objects are those of this build: only
+# what links them is new.
 . "$(dirname "$0")/../common.sh"
 
 here=$top/tests/mpi/package/parent
 tree=$room/tree
-released=$top/tests/released/include
 limit=120
 
 mkdir "$tree"
@@ -37,25 +35,8 @@ nm -P -D --defined-only "$room"/build/cairn/src/libcairn.so | cut -d ' ' -f 1 | 
 diff "$room/declared" "$room/shown" >"$room/difference" ||
     show=$room/difference fail "the shared library shows something else than its headers declare"
 
-echo "- a program that was linked to the first released libcairn.so.0"
-functions "$released" >"$room/functions"
-[ "$(wc -l <"$room/functions")" -eq 82 ] || fail "$(wc -l <"$room/functions") functions instead of 82 in $released"
-mkdir "$room/then"
-sed 's/.*/void &(void);\nvoid &(void)\n{\n}/' "$room/functions" >"$room/then/cairn.c"
-gcc -shared -fPIC -Wl,-soname,libcairn.so.0 "$room/then/cairn.c" -o "$room/then/libcairn.so" || fail "the library of then"
-run mpicc -std=c11 -D_GNU_SOURCE -O2 -I"$released" "$top/tests/released/program.c" -o "$room/then/program" -L"$room/then" -lcairn
-expect_code 0 "a program of then"
 export LD_LIBRARY_PATH=$room/build/cairn/src${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH} LD_BIND_NOW=1
 limit=60
-dir=$room/dir
-begin "$room/build/cairn/bin/cairn" run -n 3 --spares 1 --interval 0.1 --clock vector --dir "$dir" -- "$room/then/program"
-until_true 30 has_committed "$dir" || give_up "no snapshot"
-victim=$(rank_pid "$dir" 1)
-kill -KILL "$victim" || give_up "process 1 was not there to be killed"
-finish
-expect_code 0 "the program of then"
-[ "$(grep -c '^process [0-2] of 3: as it was$' "$out")" -eq 3 ] || fail "not all three processes came to their end"
-
 echo "- the parent's own program"
 run "$room/build/cairn/bin/cairn" run -n 3 --dir "$room/primes.cairn" -- "$room/build/primes"
 expect_code 0 "primes"

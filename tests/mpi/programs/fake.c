@@ -1,17 +1,14 @@
 /* A job without Cairn's runtime: an MPI program that only writes the signs of life which `cairn run` reads, and fails
  * as it is told to. It tests the supervisor for what a healthy runtime never does.
  *
- *   fake [--steps N] [--ms M] [--before ACTION] [--at STEP PROCESS ACTION] [--always] [--late] [--old]
+ *   fake [--steps N] [--ms M] [--before ACTION] [--at STEP PROCESS ACTION] [--always] [--late]
  *   ACTION: exit:CODE  abort:CODE  signal:NUMBER  hang  quiet (ends without a last sign of life)  rules (prints dashes)
- * With --old it writes heartbeats as a program does that is linked with the library of commit a81aea3.
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
 #include "foundation/os/host.h"
 #include "foundation/rundir/heartbeat.h"
 #include "foundation/rundir/requests/run_request.h"
 
-#include <fcntl.h>
-#include <inttypes.h>
 #include <mpi.h>
 #include <signal.h>
 #include <stdio.h>
@@ -23,7 +20,7 @@
 static cairn_heartbeat beat;
 static const char *beat_dir; /* NULL: there is no DIR */
 static int64_t slot = CAIRN_NO_SLOT;
-static bool quiet, old;
+static bool quiet;
 
 static bool is_to_stop(void)
 {
@@ -33,31 +30,10 @@ static bool is_to_stop(void)
     return dir != NULL && cairn_run_request_read(dir, beat.launch, &request) == CAIRN_OK && request.stop;
 }
 
-static bool write_old(void)
-{
-    enum { BYTES = 496 };
-    char path[4200], text[BYTES], line[BYTES + 1], ended[16] = "-";
-
-    if (beat.exit >= 0) {
-        (void)snprintf(ended, sizeof ended, "%d", beat.exit);
-    }
-    (void)snprintf(
-        text, sizeof text,
-        "cairn-beat 6 launch %u pid %d host %s place %016" PRIx64 " phase %s activity %" PRIu64 " step %" PRIu64
-        " done %" PRIu64 " total %" PRIu64 " attempt 0 lost 0 held 0 vote unknown result - messages 0 bytes 0"
-        " took - rank %d exit %s",
-        beat.launch, (int)beat.pid, beat.host, beat.place, beat.phase == CAIRN_PHASE_FINISHED ? "finished" : "running",
-        beat.activity, beat.step, beat.done, beat.total, beat.rank, ended);
-    (void)snprintf(line, sizeof line, "%-*s\n", BYTES - 1, text);
-    (void)snprintf(path, sizeof path, "%s/status/process-%06u", beat_dir, beat.process);
-    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
-    return fd >= 0 && pwrite(fd, line, BYTES, 0) == BYTES && close(fd) == 0;
-}
-
 static void tell(void)
 {
     beat.activity++;
-    if (beat_dir != NULL && !(old ? write_old() : cairn_heartbeat_write(beat_dir, &beat, &slot) == CAIRN_OK)) {
+    if (beat_dir != NULL && cairn_heartbeat_write(beat_dir, &beat, &slot) != CAIRN_OK) {
         _exit(74);
     }
 }
@@ -141,8 +117,6 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--always") == 0) {
             always = true;
-        } else if (strcmp(argv[i], "--old") == 0) {
-            old = true;
         } else if (strcmp(argv[i], "--late") == 0) {
             late = true;
         } else if (strcmp(argv[i], "--steps") == 0 && i + 1 < argc) {

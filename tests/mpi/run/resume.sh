@@ -52,13 +52,13 @@ what="options, variables, directory and input come back"
 echo first >input
 with_input input env PATH="$room/tools:$PATH" OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m CAIRN_TOKEN=secret KEY=secret \
     "$cairn" run -np 3 --interval 1h30m --keep 5 --trace --kill 1@1h --start-over -- solver 'a b' $'\xff'
-launches 'CAIRN_KILL=0:1@3[56].*' CAIRN_INTERVAL=5400 CAIRN_LOST_AFTER=120
+launches 'CAIRN_KILL=0:1@3[56].*' CAIRN_INTERVAL=1h30m CAIRN_LOST_AFTER=2m
 id=$(grep '^CAIRN_RUN=' "$out")
 expect_no_text "$dir/invocation.json" secret "$what"
 [ "$(stat -c %a "$dir/invocation.json")" = 600 ] || fail "others can read the invocation"
 run env -C / "$cairn" resume "$dir"
-launches "launch .*-n 3 .* solver a b ." "in $work" 'input first' "$id" CAIRN_INTERVAL=5400 CAIRN_KEEP=5 \
-    CAIRN_TRACE=1 OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=120 "PATH=.*:$room/tools"
+launches "launch .*-n 3 .* solver a b ." "in $work" 'input first' "$id" CAIRN_INTERVAL=1h30m CAIRN_KEEP=5 \
+    CAIRN_TRACE=1 OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m "PATH=.*:$room/tools"
 lacks CAIRN_KILL=
 expect_text "$err" "OMP_NUM_THREADS=3 .*cairn run --processes 3 --interval 1h30m .* -- solver 'a b'" "$what"
 
@@ -66,7 +66,7 @@ what="given options override, and are remembered"
 run env OMP_NUM_THREADS=2 "$cairn" resume -n 2 --interval shared=10m,local=1m --local /tmp --without trace \
     --without CAIRN_LOST_AFTER
 run env PATH="$room/other:$PATH" "$cairn" resume
-launches "launch .*-n 2 .* $room/tools/solver .*" CAIRN_INTERVAL=shared=600,local=60 CAIRN_KEEP=5 \
+launches "launch .*-n 2 .* $room/tools/solver .*" CAIRN_INTERVAL=shared=10m,local=1m CAIRN_KEEP=5 \
     OMP_NUM_THREADS=2 "$id"
 lacks 'CAIRN_TRACE=|CAIRN_LOST_AFTER'
 run "$cairn" resume --mpirun-args --bogus
@@ -161,7 +161,7 @@ expect_text "$err" "has only the run's arguments" "$what"
 what="the first format"
 install -m 600 "$top/tests/released/invocation.json" "$dir"
 run "$cairn" resume "$dir" -n 2
-launches 'in /' CAIRN_INTERVAL=600 CAIRN_TRACE=1 OMP_NUM_THREADS=3
+launches 'in /' CAIRN_INTERVAL=10m CAIRN_TRACE=1 OMP_NUM_THREADS=3
 
 what="a stored form"
 install -m 600 "$top/tests/released/invocation-in-front.json" "$dir/invocation.json"
@@ -171,7 +171,7 @@ expect_text "$err" ': cairn --interval 10m -n 2 -- true x$' "$what"
 what="a stored carrier"
 install -m 600 "$top/tests/released/invocation-carrier.json" "$dir/invocation.json"
 run "$cairn" resume "$dir" -n 2
-launches CAIRN_INTERVAL=600
+launches CAIRN_INTERVAL=10m
 lacks 'launcher fork'
 expect_text "$err" "MPICH has carried .* Open MPI does; --mpirun-args '-launcher fork' is dropped" "$what"
 

@@ -93,15 +93,6 @@ expect_text "$err" "no progress for [0-9]+ s: rank 2 \(.*\) stalled at step 4; r
 idle=$(sed -n '/no progress for/{s/.*no progress for \([0-9]*\) s.*/\1/p;q}' "$err")
 [ "${idle:-0}" -ge "$slowness" ] || fail "hang: reported after $idle s, before the timeout"
 
-echo "- a program with the library of an earlier release"
-fresh
-run "$cairn" run --dir "$dir" -n 3 --hang-timeout "$slowness" -- "$fake" --old --at 5 2 hang
-expect_code 0 "an earlier library"
-expect_text "$err" "rank 2 \(.*\) stalled at step 4; restart 1" "an earlier library"
-fresh
-run "$cairn" run --dir "$dir" -n 2 --survive -- "$fake" --old --at 3 1 exit:3
-expect_text "$err" 'rank 1 ended with exit status 3' "an earlier library"
-
 echo "- gives up"
 fresh
 run "$cairn" run --dir "$dir" -n 2 --restarts 2 -- "$fake" --at 3 1 signal:9 --always

@@ -114,8 +114,6 @@ until_true 20 has_newer_local || give_up "$what: no local snapshot"
 must_kill "$(rank_pid "$dir" 0)" && finish
 number=$((10#$(committed "$dir")))
 [ "$((10#$(tail -n 1 "$dir/last-number")))" -ge "$(newest_local)" ] || fail "$what: last-number lacks the newest one"
-# The files on other hosts are out of the supervisor's reach.
-sed -i '/"local":/d; /"checksum":/d' "$dir/run.json"
 run "$cairn" resume "$dir" --from "$number"
 expect_code 0 "$what"
 expect_text "$err" "restarted from snapshot $number " "$what"

@@ -71,7 +71,7 @@ static void prune_segment(const char *path, cairn_local_freed *freed)
     cairn_close(&fd);
 }
 
-/* Ranks take no lock if they have an earlier libcairn, nor on the launcher's directory. */
+/* Ranks take no lock on the launcher's directory. */
 static cairn_status prune_run(const char *local, const char *path, uint32_t job, cairn_local_freed *freed,
                               cairn_error *error)
 {

@@ -32,27 +32,10 @@ static void pass_number(cairn_command *command, cairn_config variable, double va
     }
 }
 
-/* Programs that are linked with an earlier libcairn know no units. */
-static void pass_as_seconds(cairn_command *command, cairn_config variable, const char *value)
-{
-    cairn_pack plain = {0};
-
-    if (value != NULL) {
-        cairn_durations_to_seconds(&plain, value);
-        pass_text(command, variable, cairn_pack_string(&plain) != NULL ? (const char *)plain.data : value);
-        free(plain.data);
-    }
-}
-
 static void pass_options(const cairn_run_options *options, cairn_command *command)
 {
-    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
-        if (cairn_config_has_times(variable)) {
-            pass_as_seconds(command, variable, cairn_config_text(variable));
-        }
-    }
     pass_text(command, CONFIG_DIR, options->dir);
-    pass_as_seconds(command, CONFIG_INTERVAL, options->interval);
+    pass_text(command, CONFIG_INTERVAL, options->interval);
     pass_text(command, CONFIG_LOCAL, options->local);
     pass_text(command, CONFIG_FILES, options->files);
     pass_text(command, CONFIG_CLOCK, options->clock);
@@ -132,7 +115,6 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     pass_text(command, CONFIG_RUN, plan->run_id);
     pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
     cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
-    override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_CLOCK_GAPS,
              plan->clock_gaps != NULL ? cairn_clock_gaps_format(gaps, plan->clock_gaps) : "");
     override(command, CONFIG_MAY_BE_WRAPPER,

@@ -114,6 +114,8 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
     }
     /* The static libraries of Cairn and of CUDA leave no dynamic symbols, only these strings. */
     found->uses_cairn = found->uses_cairn || (calls_mpi && cairn_elf_holds(file, CAIRN_CONFIG_MARKER));
+    /* Only the libcairn of release 0.1.0 has this word as a string of its own. */
+    found->has_old_cairn = found->has_old_cairn || (calls_mpi && cairn_elf_holds(file, "cairn-beat"));
     found->uses_gpu = found->uses_gpu || (calls_mpi && cairn_elf_holds(file, "libcuda.so.1"));
 }
 
@@ -257,6 +259,10 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
 {
     char variable[CAIRN_PATH_BYTES + 16];
 
+    if (found->has_old_cairn) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s has the libcairn of release 0.1.0: link it again",
+                          cairn_path_base(name));
+    }
     if (found->uses_mpi && found->family != cairn_own_mpi_family()) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE, cairn_path_base(name),
                           found->mpi_name, cairn_other_mpi_advice(found->family));

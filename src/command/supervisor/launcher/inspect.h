@@ -16,6 +16,7 @@ typedef struct cairn_inspection {
     bool uses_mpi;   /* of any family */
     bool uses_cairn; /* either of the two libraries */
     bool uses_cairnmpi;
+    bool has_old_cairn;              /* whose heartbeats the supervisor cannot read */
     bool has_front;                  /* cairn_inspect_with_front has found one */
     bool uses_gpu;                   /* so it may pass device memory to MPI */
     bool may_spawn;                  /* only through Open MPI's C++ bindings, which it may never call */

@@ -168,7 +168,7 @@ void cairn_launch_events_update(cairn_launch_events_watch *watch, const cairn_ev
     if (is_published) {
         take_history(watch, evidence->plan, &ranks->published.history);
     }
-    /* An earlier libcairn publishes nothing, and a job need not call cairn_restore. */
+    /* The root may not have published yet, and a job need not call cairn_restore. */
     if (!watch->is_computing && (ranks->summary.most_steps > 0 || ranks->summary.done > 0) &&
         (!is_published || (ranks->summary.most_steps > 1 && ranks->summary.fewest_steps > 1))) {
         add_computing(watch, evidence->plan, 0, watch->snapshot);

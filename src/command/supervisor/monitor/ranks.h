@@ -4,8 +4,7 @@
  * While all is well, the supervisor needs the root's summary of all ranks (heartbeat/beat_relay.h),
  * and the heartbeats of this host. A root on this host sends the first (heartbeat/line.h), and the
  * second are read after a ring. Those of other hosts are read only when something is amiss, and
- * always before a verdict. Programs with an earlier libcairn do not ring, so their files are read
- * on every tick. */
+ * always before a verdict. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_RANKS_H
 #define CAIRN_SUPERVISOR_MONITOR_RANKS_H
 

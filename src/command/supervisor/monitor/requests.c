@@ -131,14 +131,8 @@ static const char *obstacle(const cairn_evidence *evidence)
 
 static void forward(cairn_requests *requests)
 {
-    char old_heartbeat[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_numbered(old_heartbeat, requests->dir, RUNDIR_OLD_HEARTBEAT, 0, NULL);
     if (!cairn_requests_send(requests, CAIRN_REQUEST_SNAPSHOT)) {
         reply_with(requests, CAIRN_REPLY_FAILED, "the request cannot be sent to the ranks");
-    } else if (access(old_heartbeat, F_OK) == 0) {
-        reply_with(requests, CAIRN_REPLY_REFUSED,
-                   "the snapshot is requested, but the program's libcairn is too old to confirm it: see `cairn list`");
     } else {
         requests->awaited = requests->sent.snapshots;
         reply_with(requests, CAIRN_REPLY_PENDING,

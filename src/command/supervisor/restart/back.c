@@ -126,19 +126,6 @@ static void announce(const cairn_run *run)
     }
 }
 
-/* Ranks with an earlier libcairn would choose a local snapshot, unless some of its files are gone. */
-static void discard_local(const cairn_run *run)
-{
-    cairn_local_freed freed = {0};
-
-    if (run->record->local != NULL) {
-        (void)cairn_store_prune_local(run->record->local, run->record->run, UINT64_MAX, &freed, NULL);
-    }
-    if (freed.files > 0) {
-        cairn_console_print(run->console, CAIRN_NOTE, "local snapshots cannot be set aside, and are discarded");
-    }
-}
-
 cairn_status cairn_back_on_request(cairn_run *run, cairn_error *error)
 {
     const uint64_t snapshot = run->options->back_to;
@@ -156,7 +143,6 @@ cairn_status cairn_back_on_request(cairn_run *run, cairn_error *error)
         run->has_gone_back = true;
         cairn_clock_find_stop(run, cairn_restart_point_of(run->options->dir, run->record->run));
         announce(run);
-        discard_local(run);
     }
     return status;
 }

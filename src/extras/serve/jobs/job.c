@@ -51,20 +51,6 @@ bool serve_job_is_active(const char *dir)
     return kept || cairn_rundir_is_held(dir, false, NULL);
 }
 
-/* Programs with an earlier libcairn publish no summary. No rank of theirs has left cairn_init
- * before all have a heartbeat. */
-static void sum_heartbeats(const cairn_heartbeats *list, beat_publication *publication)
-{
-    for (size_t i = 0; i < list->count; i++) {
-        if (!cairn_heartbeats_is_replaced(list, i)) {
-            const beat_summary one = beat_summary_of(&list->of[i], 0, false);
-
-            beat_summary_merge(&publication->report.all, &one);
-            publication->count++;
-        }
-    }
-}
-
 /* A deployment must not wait for the supervisor's record, nor miss a rank that refuses its arguments.
  * This reads two files, whatever the number of ranks. */
 static bool all_ranks_run(serve_job *job)
@@ -72,13 +58,9 @@ static bool all_ranks_run(serve_job *job)
     const uint32_t launch = job->record->launches - 1;
     beat_publication root = {0};
     const beat_summary *const all = &root.report.all;
-    const bool has_summary = beat_file_read(job->dir, BEAT_ROOT, launch, &root);
-    const cairn_heartbeats list =
-        has_summary ? cairn_heartbeats_read_near(job->dir, launch) : cairn_heartbeats_read(job->dir, launch);
+    const cairn_heartbeats list = cairn_heartbeats_read_near(job->dir, launch);
 
-    if (!has_summary) {
-        sum_heartbeats(&list, &root);
-    }
+    (void)beat_file_read(job->dir, BEAT_ROOT, launch, &root);
     job->exiting = all->in_phase[CAIRN_PHASE_FINISHING] > 0 || all->in_phase[CAIRN_PHASE_FINISHED] > 0;
     for (size_t i = 0; i < list.count; i++) {
         job->exiting = job->exiting || (!cairn_heartbeats_is_replaced(&list, i) &&

@@ -187,7 +187,6 @@ void serve_snapshot_delete(serve_request *r)
     }
 }
 
-/* `cairn run` of an earlier release takes no requests from DIR, but only SIGUSR1. */
 static bool request_snapshot(serve_request *r)
 {
     cairn_rundir_holder holder;
@@ -197,15 +196,11 @@ static bool request_snapshot(serve_request *r)
         return serve_fail(r, SERVE_CONFLICT, "the job is not running");
     }
     const cairn_status status = cairn_snapshot_request_make(r->dir, NULL, &error);
-    if (status != CAIRN_E_NOT_FOUND) {
-        return status == CAIRN_OK || serve_fail_on_files(r, &error);
+
+    if (status == CAIRN_E_NOT_FOUND) {
+        return serve_fail(r, SERVE_CONFLICT, "the job is starting, or runs under plain mpirun");
     }
-    if (!holder.is_local) {
-        return serve_fail(r, SERVE_CONFLICT, "the job was started on %s; only a server there can request a snapshot",
-                          holder.host);
-    }
-    return kill(holder.pid, SIGUSR1) == 0 ||
-           serve_fail(r, SERVE_CONFLICT, "cannot signal the job: %s", strerror(errno));
+    return status == CAIRN_OK || serve_fail_on_files(r, &error);
 }
 
 /* The operation is "snapshot-JOB-N", where N is the newest snapshot that had been begun by then. */
