@@ -28,7 +28,6 @@ static const cairn_scheduler heron = {
     .seen_by_mpi = {"HERON_HOSTS="},
     .of_job = {"HERON_"},
     .host_lists = {"HERON_HOSTS"},
-    .directive = "#HERON",
     .run_once = {{.name = "hsub"}},
 };
 
@@ -118,8 +117,6 @@ static void the_job_is_recognised(void)
 static void scripts_are_understood(void)
 {
     enter_job();
-    CU_ASSERT_TRUE(cairn_scheduler_has_directive("#!/bin/sh\necho #HERON\n#HERON -n 2\n"));
-    CU_ASSERT_FALSE(cairn_scheduler_has_directive("#SBATCH -n 2\necho #HERON\n"));
     CU_ASSERT_TRUE(cairn_step_request_is_command(&(cairn_step_request){.launcher = (char[]){"/bin/hsub"}}));
     CU_ASSERT_FALSE(cairn_step_request_is_command(&(cairn_step_request){.launcher = (char[]){"/bin/sbatch"}}));
     CU_ASSERT_TRUE(cairn_scheduler_is_seen_by_mpi("HERON_HOSTS=a") && !cairn_scheduler_is_seen_by_mpi("HERON_JOB=1"));

@@ -57,9 +57,8 @@ typedef struct cairn_run_options {
     cairn_run_kind kind;
 
     /* Job scripts and their steps. */
-    bool is_guess;                     /* nothing has shown that the job is one (foundation/rundir/steps/guess.h) */
     bool shows_no_launcher;            /* so the script itself is rank 0 for --kill, until it has a step */
-    bool has_changed_mode;             /* this process has started the job before, as a script or as ranks */
+    bool is_next_attempt;              /* of --own-restart: this process has started the job before */
     uint32_t step;                     /* the number of a step, whose directory is `dir`; otherwise 0 */
     const struct cairn_layout *layout; /* of a step's ranks (launcher/layout.h); otherwise NULL */
 

@@ -173,7 +173,7 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
     const bool interrupts = options->start_over && was_interrupted && !cairn_requeued_is_pending(options->dir);
     uint64_t own = 0;
 
-    if (!options->kind.is_step && !options->has_changed_mode &&
+    if (!options->kind.is_step && !options->is_next_attempt &&
         cairn_rundir_check_reusable(options->dir, error) != CAIRN_OK) {
         return advise_on_contents(error);
     }
@@ -291,7 +291,7 @@ static void continue_by_own_files(const cairn_run *run)
     cairn_attempts *const attempts = run->options->attempts;
 
     memcpy(attempts->previous_run, run->record->run, sizeof attempts->previous_run);
-    if (run->options->has_changed_mode) {
+    if (run->options->is_next_attempt) {
         return;
     }
     attempts->has_predecessor = true;

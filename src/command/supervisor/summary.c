@@ -10,11 +10,13 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/child.h"
 #include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 #include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -172,6 +174,23 @@ int cairn_summary_judge(cairn_console *console, const char *dir)
     return CAIRN_EXIT_INEXACT;
 }
 
+void cairn_summary_no_steps(const cairn_run_options *options, cairn_console *console)
+{
+    for (const char *const *name = CAIRN_ARGV("spares", "local", "watch", "wait-timeout"); *name != NULL; name++) {
+        if (cairn_strings_find(&options->invocation->options, *name) != NULL) {
+            cairn_console_print(console, CAIRN_WARNING,
+                                "--%s applies only to the ranks of a launcher. Without one, give Cairn -n 1", *name);
+        }
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        if (options->kills[i].rank > 0) {
+            cairn_console_print(console, CAIRN_WARNING,
+                                "--kill: there is no rank %u; a command without a launcher is rank 0",
+                                options->kills[i].rank);
+        }
+    }
+}
+
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
                         cairn_journal_cost journal, int exit_status)
 {
@@ -183,6 +202,10 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     if (run->options->kill_count > 0 && !run->options->kind.is_script && evidence->ranks.joined == 0) {
         cairn_console_print(run->console, CAIRN_NOTE, "--kill did nothing, since %s does not use Cairn",
                             run->options->job[0]);
+    }
+    if (run->options->kind.is_script && !evidence->plan->program->found.uses_mpi &&
+        cairn_step_count(run->options->dir) == 0) {
+        cairn_summary_no_steps(run->options, run->console);
     }
     if (run->options->from != NULL && evidence->ranks.joined == 0) {
         cairn_console_print(run->console, CAIRN_NOTE, "--from did nothing, since %s does not use Cairn",

@@ -38,5 +38,8 @@ void cairn_summary_exit(const cairn_run *run, int exit_status);
 void cairn_summary_step_failed(const cairn_run *run, uint64_t step);
 /* The launcher of `cairn mpirun` has ended without starting ranks, and has said why. */
 void cairn_summary_unlaunched(const cairn_run *run, int exit_status);
+/* Warns of the options that a script only passes on to its steps. That it has none is known at the
+ * start of an MPI program, and otherwise at its end. */
+void cairn_summary_no_steps(const cairn_run_options *options, cairn_console *console);
 
 #endif

@@ -92,7 +92,7 @@ static int examine(supervisor *s)
         return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
     if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images &&
-        !options->has_changed_mode) {
+        !options->is_next_attempt) {
         cairn_console_print(&s->console, CAIRN_WARNING,
                             "nothing shows that %s uses MPI, and without -n it is started %u times, once for "
                             "each core. To run it once, give -n 1%s",
@@ -124,6 +124,9 @@ static int examine(supervisor *s)
     }
     if (!resumes_images) {
         cairn_gpu_warn(&s->program, options, &s->console);
+    }
+    if (options->kind.is_script && s->program.found.uses_mpi && options->shows_no_launcher) {
+        cairn_summary_no_steps(options, &s->console);
     }
     if (cairn_input_consider(&s->input, options, &s->console, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
@@ -199,7 +202,6 @@ static cairn_status prepare_steps(supervisor *s, cairn_error *error)
     cairn_status status = cairn_steps_discard_earlier(&s->run, error);
 
     status = status == CAIRN_OK ? cairn_job_files_copy(&options->job_files, options->dir, error) : status;
-    status = status == CAIRN_OK && options->kind.is_script ? cairn_transparent_note_guess(options, error) : status;
     return status == CAIRN_OK && options->kind.is_script
                ? cairn_steps_open(&s->control.steps, s->given, s->started, &s->console, error)
                : status;
@@ -331,7 +333,7 @@ static int choose_run(supervisor *s)
     if (status == CAIRN_OK && options->kind.is_step && cairn_step_has_ended(options->dir)) {
         return CAIRN_EXIT_OK;
     }
-    if (status == CAIRN_OK && !options->has_changed_mode && cairn_monitor_control_forbids_start(options, &s->console)) {
+    if (status == CAIRN_OK && !options->is_next_attempt && cairn_monitor_control_forbids_start(options, &s->console)) {
         return CAIRN_EXIT_STOPPED;
     }
     cairn_summary_start(&s->console);
@@ -667,7 +669,6 @@ int cairn_supervise(const cairn_run_options *options)
     if (s.has_launched) {
         cairn_inputs_note_end(&s.run);
     }
-    cairn_monitor_control_hand_over(&s.control);
     cairn_summary_exit(&s.run, exit_status);
     exit_status = conclude_part(&s, exit_status);
     if (s.has_launched && !s.is_judged && !is_step) {

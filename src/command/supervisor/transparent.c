@@ -11,7 +11,6 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/steps/guess.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/session.h"
 #include "protocols/snapshot/store/store.h"
@@ -135,20 +134,6 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **
         cairn_console_print(run->console, CAIRN_NOTE, "the run's earlier output is in %s", path);
     }
     return status;
-}
-
-cairn_status cairn_transparent_note_guess(const cairn_run_options *options, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-    char parent[CAIRN_PATH_BYTES];
-
-    (void)cairn_path_join(path, options->dir, CAIRN_GUESS_FILE);
-    if (!options->is_guess) {
-        return unlink(path) == 0 || errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "remove");
-    }
-    const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
-
-    return status == CAIRN_OK ? cairn_replace_file(path, "", 0, error) : status;
 }
 
 cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *error)

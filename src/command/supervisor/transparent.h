@@ -20,8 +20,6 @@ void cairn_undo_files_check_used(const cairn_run *run);
 
 /* Creates what is missing of the run's directory, and opens its output. */
 cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **output, cairn_error *error);
-/* Records in DIR whether a script is one on a guess. */
-cairn_status cairn_transparent_note_guess(const cairn_run_options *options, cairn_error *error);
 /* Removes the directories of earlier runs. Call it for any run, once its record is written. */
 void cairn_transparent_remove_earlier(const cairn_run *run);
 

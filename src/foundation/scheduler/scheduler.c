@@ -136,20 +136,6 @@ bool cairn_scheduler_is_seen_by_mpi(const char *variable)
     return false;
 }
 
-bool cairn_scheduler_has_directive(const char *script)
-{
-    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
-        const char *const directive = (*system)->directive;
-
-        for (const char *at = script; directive != NULL && (at = strstr(at, directive)) != NULL; at++) {
-            if (at == script || at[-1] == '\n') {
-                return true;
-            }
-        }
-    }
-    return false;
-}
-
 bool cairn_scheduler_is_client(const char *name)
 {
     for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {

@@ -77,7 +77,6 @@ typedef struct cairn_scheduler {
 
     cairn_scheduler_list temporary_parents; /* where sites make a directory that is named by the job's id */
     cairn_scheduler_list notices;           /* parts of the lines that it adds to a job's log */
-    const char *directive;                  /* begins a line of a script that has options for it */
     cairn_scheduler_command run_once[CAIRN_SCHEDULER_LIST];
     cairn_scheduler_list clients; /* its other commands that call its servers */
     /* Its launchers that cannot start steps, as "EXECUTABLE" or "EXECUTABLE SUBCOMMAND". */
@@ -116,8 +115,6 @@ bool cairn_in_batch_job(void);
 bool cairn_scheduler_array_task(uint64_t *task);
 /* Whether mpirun may learn the hosts of any system's job from "NAME=VALUE". */
 bool cairn_scheduler_is_seen_by_mpi(const char *variable);
-/* Whether a script has a line with options for any system. */
-bool cairn_scheduler_has_directive(const char *script);
 /* Whether a command of any system, whose executable has this name, takes its job's script from
  * standard input. `errors` is what it has printed without any, or NULL before it has been run. */
 bool cairn_scheduler_needs_input(const char *name, const char *const *argv, const char *errors);

@@ -235,9 +235,7 @@ static void *admit(const char *name, const void *caller)
     if (refusal[0] != '\0') {
         refuse();
     }
-    if (!is_bound && cairn_agent_script_dir() != NULL) {
-        cairn_agent_note_lone_mpi();
-    } else if (is_bound && !binding.sees_loads) {
+    if (is_bound && !binding.sees_loads) {
         chooser_bind_objects(&binding, NULL);
     }
     void *const function =

@@ -77,7 +77,7 @@ typedef struct program {
     pid_t without_agent;        /* in a script's last sample; 0: no process was */
     bool needs_own_mpi;         /* for the reason in `failure` (native.h) */
     bool is_in_no_snapshot;     /* the script's command that needs it has loaded MPI since the last cut */
-    bool is_script_after_all;   /* it is refused for calling a launcher */
+    bool has_wrong_form;        /* it is refused, and another command line would run it */
     bool is_unfiltered;         /* one was static, or had no agent in the sample before, either */
     _Atomic int static_samples; /* a static command that has started counts until so many more */
     uint64_t memory_kills;      /* in its control group, that are dealt with */

@@ -69,15 +69,14 @@ void ending_write(const companion *c)
     }
 }
 
-/* Waits until all ranks are ending. The reason may be that Cairn has taken a job script for a
- * rank's program, or the reverse. If no snapshot has to be kept, and no conversation would be
- * repeated, the ranks then roll the files back, so that the supervisor can start the command again
- * in the other mode. They also do so if one needs its own MPI (native.h), or has been kept from a
- * stopped run's file: the user has probably meant to resume that run, and this one may have
- * appended to others of its files. */
+/* Waits until all ranks are ending. The reason may be that the command was started in the wrong
+ * form, as when a rank calls a launcher. If no snapshot has to be kept, and no conversation would be
+ * repeated, the ranks then roll the files back, so that the right line finds them as they were.
+ * They also do so if one needs its own MPI (native.h), or has been kept from a stopped run's file:
+ * the user has probably meant to resume that run, and this one may have appended to others of its
+ * files. */
 static cairn_status await_others(companion *c)
 {
-    char path[CAIRN_PATH_BYTES];
     cairn_snapshot_stats stats;
     cairn_error error;
 
@@ -86,10 +85,10 @@ static cairn_status await_others(companion *c)
     const bool may_discard =
         c->is_script && native_keeps_start(c) && !cairn_store_has_kept(c->process->dir, c->process->run);
     const bool has_conflict = !c->is_step && cairn_inputs_have_conflict(c->inputs);
-    uint64_t any[FLAGS] = {[IS_MISTAKE] = c->program.is_script_after_all || has_conflict,
+    uint64_t any[FLAGS] = {[IS_MISTAKE] = c->program.has_wrong_form || has_conflict,
                            [HAS_SNAPSHOT] = (c->snapshot > 0 || stats.attempts > 0) && !may_discard,
                            [HAS_TALKED] =
-                               c->program.is_script_after_all && connections_check_rollback(c, 0, NULL) != CAIRN_OK,
+                               c->program.has_wrong_form && connections_check_rollback(c, 0, NULL) != CAIRN_OK,
                            [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0,
                            [HAS_LOST_DIR] = cairn_detour_check(NULL)};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
@@ -108,13 +107,8 @@ static cairn_status await_others(companion *c)
         cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK) {
         return status;
     }
-    if (c->program.is_script_after_all &&
-        cairn_rundir_path(path, c->process->dir, RUNDIR_IS_SCRIPT, NULL) == CAIRN_OK &&
-        cairn_replace_file(path, "", 0, NULL) == CAIRN_OK && c->ending.text[0] != '\0') {
-        (void)snprintf(c->ending.text, sizeof c->ending.text, "%s; its files are rolled back",
-                       c->is_script ? "the job has called MPI_Init without a launcher, so it runs in every rank (-n), "
-                                      "and is no job script (--script)"
-                                    : "the program has called a launcher, so it is a job script (--script)");
+    if (c->program.has_wrong_form && c->ending.text[0] != '\0') {
+        (void)cairn_text_append(c->ending.text, sizeof c->ending.text, ". Its files are rolled back");
     }
     return cairn_barrier(c->process);
 }
@@ -136,7 +130,7 @@ cairn_status ending_confirm(companion *c)
     }
     /* Status 0 and the result of a step (one call of mpirun in a job script) are final, so all
      * output must be stored first. */
-    const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all ||
+    const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.has_wrong_form ||
                              c->program.needs_own_mpi || cairn_inputs_have_conflict(c->inputs);
 
     if (!writes_late) {

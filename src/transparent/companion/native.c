@@ -104,9 +104,7 @@ static bool may_script_need_start(const companion *c)
 bool native_keeps_start(const companion *c)
 {
     static atomic_bool has_given_up;
-    const bool may_begin_again =
-        task_field(TASK_KEEPS_START) != NULL ||
-        (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
+    const bool may_begin_again = task_field(TASK_KEEPS_START) != NULL;
     const bool is_young = cairn_config_number(CONFIG_LAUNCH, 0) < KEPT_LAUNCHES;
 
     has_given_up = has_given_up || !may_begin_again || !is_young || !is_journal_cheap(c);

@@ -3,7 +3,6 @@
 #include "transparent/companion/pause.h"
 
 #include "foundation/os/debug_log.h"
-#include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "transparent/image/pause.h"
 
@@ -11,7 +10,6 @@
 #include <unistd.h>
 
 #define FREE_PAUSES        4
-#define GUESS_SECONDS      10.0
 #define SHARE              0.05
 #define CREDIT_MAX_SECONDS 10.0
 /* Most children that end are not the obstacle. Their pauses leave this much for the next
@@ -27,14 +25,6 @@ static void end_pause(pauses *p, cairn_pauses *shared)
     shared->served = p->turn;
 }
 
-/* A script on a guess may yet turn out to be a rank's wrapper. It can be started again as one only
- * if it has no snapshot (ending.c). */
-static bool is_pointless(const companion *c)
-{
-    return c->program.state != PROGRAM_RUNS || c->has_own_restart ||
-           (cairn_monotonic() - c->program.born_at < GUESS_SECONDS && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
-}
-
 /* An attempt that is bound to fail would use up a number, and postpone the next snapshot. */
 static void begin_pause(pauses *p, companion *c, cairn_pauses *shared)
 {
@@ -42,7 +32,7 @@ static void begin_pause(pauses *p, companion *c, cairn_pauses *shared)
 
     p->count++;
     p->turn = shared->asked;
-    if (is_pointless(c)) {
+    if (c->program.state != PROGRAM_RUNS || c->has_own_restart) {
         end_pause(p, shared);
         return;
     }

@@ -196,7 +196,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->keeps_end_unsaved = false;
     own->leftovers = (cairn_leftovers){0};
     own->unused = (unused_watch){0};
-    own->is_script_after_all = false;
+    own->has_wrong_form = false;
     own->needs_own_mpi = false;
     own->child_signal = 0;
     own->missed_at = 0;
@@ -482,7 +482,7 @@ static bool may_have_obeyed(const companion *c)
 static program_state refused(program *own)
 {
     own->is_in_no_snapshot = cairn_tree_take_lone_front(own->tree);
-    own->is_script_after_all = cairn_tree_is_script_after_all(own->tree);
+    own->has_wrong_form = cairn_tree_has_wrong_form(own->tree);
     own->needs_own_mpi = cairn_tree_needs_own_mpi(own->tree);
     own->failure = (cairn_ending){.status = cairn_tree_refusal_status(own->tree)};
     (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));

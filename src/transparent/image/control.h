@@ -189,11 +189,11 @@ typedef struct cairn_tree_control {
     struct {
         char dir[4096]; /* "": the program is none */
         int32_t is_step;
-    } script;                            /* as in cairn_tree_options */
-    _Atomic int32_t is_script_after_all; /* the refusal is that of a launcher */
-    _Atomic int32_t starting_guests;     /* cairn_agent_note_guest_start */
-    int32_t forbids_guests;              /* the tree has agents of image version 1, so no table is looked for */
-    int32_t notes_reads;                 /* the owner empties the slots that follow */
+    } script;                        /* as in cairn_tree_options */
+    _Atomic int32_t has_wrong_form;  /* the refusal names another command line */
+    _Atomic int32_t starting_guests; /* cairn_agent_note_guest_start */
+    int32_t forbids_guests;          /* the tree has agents of image version 1, so no table is looked for */
+    int32_t notes_reads;             /* the owner empties the slots that follow */
     cairn_reads reads;
     cairn_pauses pauses;
     char renewals[CAIRN_CONTROL_RENEWAL_BYTES]; /* cairn_tree_options.renewals, each with a NUL; then "" */

@@ -550,9 +550,9 @@ bool cairn_tree_take_lone_front(cairn_tree *tree)
     return atomic_exchange(&tree->control->has_lone_front, false) != 0;
 }
 
-bool cairn_tree_is_script_after_all(const cairn_tree *tree)
+bool cairn_tree_has_wrong_form(const cairn_tree *tree)
 {
-    return tree->control->is_script_after_all;
+    return tree->control->has_wrong_form;
 }
 
 pid_t cairn_tree_pid(const cairn_tree *tree)

@@ -195,7 +195,7 @@ const char *cairn_tree_refusal(const cairn_tree *tree);
 /* The exit status that goes with that text. */
 int cairn_tree_refusal_status(const cairn_tree *tree);
 /* Whether the program is refused because it has called a launcher, as only a job script may. */
-bool cairn_tree_is_script_after_all(const cairn_tree *tree);
+bool cairn_tree_has_wrong_form(const cairn_tree *tree);
 /* Whether cairn_agent_need_own_mpi has preceded it. */
 bool cairn_tree_needs_own_mpi(const cairn_tree *tree);
 /* Whether a program without a launcher has loaded Cairn's MPI since the last call. */

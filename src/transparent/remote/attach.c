@@ -227,7 +227,6 @@ static const char *connect_to_companion(void)
  * forked child may use. One rank sends only to itself, and touches few of their pages. */
 static void attach_alone(void)
 {
-    cairn_agent_note_lone_mpi();
     void *const memory = remote_map_private(port_layout_for(PORT_VERSION, 1).bytes);
 
     if (memory == NULL || (bell_file = remote_map_private(CAIRN_BELL_FILE_BYTES)) == NULL) {

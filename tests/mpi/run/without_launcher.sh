@@ -22,12 +22,10 @@ ends_undisturbed() {
 }
 
 start_anew "--kill"
-run_transparent --kill 1@1 -- "$job"
-expect_code 2 "$what"
-expect_text "$err" 'there is no rank 1' "$what"
-begin_transparent --kill 0@0.1,0@0.5 -- "$job"
+begin_transparent --kill 0@0.1,0@0.5,1@0.1 -- "$job"
 await_recoveries 2
 ends_undisturbed
+expect_text "$err" 'warning: --kill: there is no rank 1' "$what"
 
 start_anew "--kill at a resume"
 begin_transparent -- "$job"

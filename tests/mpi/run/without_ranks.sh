@@ -19,10 +19,10 @@ expect_named() {
     [ "$(echo "$work"/cairn-*)" = "$dir" ] || fail "$what: it has left $(ls "$work")"
 }
 
-start_case "a serial command runs once, is saved, and resumes"
+start_case "the stopped run of a serial command resumes, also behind the word run"
 write_job <<<"echo once >>file; echo \$\$ >>pids; $gated"
 dir=$work/cairn-job.sh
-begin "${as_user[@]}" "$cairn" run --grace "$patience" sh "$job"
+begin "${as_user[@]}" "$cairn" --grace "$patience" sh "$job"
 await_text "$out" begins
 stop_run
 first=$(cat "$work/pids")
@@ -40,59 +40,27 @@ expect_lines "$out" "$what" rank rank
 start_case "a wrapper whose argument has named state"
 run_cairn run -- setarch "$(uname -m)" "$heat" --size 16 --steps 5
 dir=$work/cairn-setarch expect_named
-expect_no_text "$err" 'starting again' "$what"
 
 write_job <<EOF
 echo "\${CAIRN_RUN:+rank}:\$(cat)" >>starts
 place=${heat%/*}
 exec "\$place/heat" --size 16 "\$@"
 EOF
-dir=$work/cairn-sh
-echo line >"$room/input"
-for feed in 'echo line |' "<$room/input"; do
-    start_case "a wrapper that hides its program starts again with ranks, and with its input: $feed"
-    run "${as_user[@]}" sh -c "$feed '$cairn' run --interval 0 sh '$job' --steps 5"
-    expect_named
-    expect_text "$work/starts" '^rank:line$' "$what"
-    expect_no_text "$work/starts" '^:' "$what"
-done
-
-start_case "its stopped run resumes without a guess"
+start_case "the stopped run of a wrapper that hides its program resumes without options"
 dir=$work/given
-endless=("${as_user[@]}" "$cairn" run --dir "$dir" --grace "$patience" sh "$job" --steps 1000000000 --work 1000)
-begin "${endless[@]}"
-await_text "$err" 'starting again in every rank'
+endless=(--dir "$dir" --grace "$patience" sh "$job" --steps 1000000000 --work 1000)
+begin "${as_user[@]}" "$cairn" run -n 2 "${endless[@]}"
 await "its ranks" rank_shows "$dir" 0 'step [1-9][0-9][0-9]'
 kill "$pid" && finish
-begin "${endless[@]}"
+begin "${as_user[@]}" "$cairn" run "${endless[@]}"
 await_text "$err" 'restarted from snapshot'
 kill "$pid" && finish
 expect_code 85 "$what"
-expect_no_text "$err" 'starting again' "$what"
 
 start_case "its rehearsal is that of named state"
 run_cairn rehearse -- sh "$job" --steps 2
 expect_code 0 "$what"
 expect_text "$err" 'restart from step 1' "$what"
-expect_no_text "$work/starts" '^:' "$what"
-
-start_case "a wrapper that reaches its program after several snapshots"
-write_job <<EOF
-echo "\${CAIRN_RUN:+rank}:" >>starts
-$gated
-place=${heat%/*}
-exec "\$place/heat" --size 16 --steps 5
-EOF
-rm "$room/open"
-dir=$work/cairn-given
-begin "${as_user[@]}" "$cairn" run --dir "$dir" sh "$job"
-await_text "$out" begins
-for _ in 1 2 3 4; do
-    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: cairn snapshot"
-done
-open_ranks
-finish
-expect_named
 expect_no_text "$work/starts" '^:' "$what"
 
 start_case "the rehearsal of a serial command puts its files back"

@@ -140,7 +140,7 @@ static bool is_unmodified(const rehearse_settings *settings)
 {
     const char *const *const job = settings->run.run.job;
 
-    if (settings->run.transparent || settings->run.script || run_detect_mode(job, false) == RUN_AS_SCRIPT) {
+    if (settings->run.transparent || settings->run.script || run_is_launcher(job)) {
         return true;
     }
     if (run_job_links(job) == RUN_LINKS_CAIRN) {
@@ -232,7 +232,7 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
     settings->is_unmodified = is_unmodified(settings);
     settings->run.may_be_wrapper = strcmp(argv[optind - 1], "--") == 0 && !settings->run.transparent &&
                                    !settings->run.script && settings->ignore_lines == NULL &&
-                                   run_detect_mode(settings->run.run.job, true) != RUN_AS_SCRIPT;
+                                   !run_is_launcher(settings->run.run.job);
     return settings->is_unmodified ? check_unmodified(settings) : check_named(settings);
 }
 

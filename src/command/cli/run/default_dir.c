@@ -6,6 +6,7 @@
 #include "command/supervisor/identity.h"
 #include "command/supervisor/record.h"
 #include "command/supervisor/transparent.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 
@@ -73,29 +74,46 @@ run_form run_continued_form(const cairn_run_options *options)
     return is_enclosed(options->dir) ? RUN_FORM_ENCLOSED : RUN_FORM_SCRIPT;
 }
 
-static bool has_named_snapshots(const char *dir, const char *const *job)
+static run_stored stored_in(const char *dir, const run_settings *settings)
 {
     cairn_run_record *record = NULL;
-    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->transparent == 0 &&
-                     cairn_identity_same_arguments(&(cairn_identity){.job = job}, record) &&
-                     cairn_run_has_snapshots(cairn_run_facts_of(dir, record));
+    run_stored stored = RUN_STORED_NOTHING;
 
-    cairn_run_record_free(record);
-    return has;
-}
-
-bool run_has_named_snapshots(const run_settings *settings)
-{
-    char usual[CAIRN_PATH_BYTES];
-
-    if (settings->run.dir != NULL) {
-        return has_named_snapshots(settings->run.dir, settings->run.job);
-    }
-    run_default_dir(usual, settings);
-    CAIRN_DIR_EACH(entry, ".") { /* the name may end with a task's number or a hash */
-        if (cairn_starts_with(entry.name, usual) && has_named_snapshots(entry.name, settings->run.job)) {
-            return true;
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
+        cairn_identity_same_arguments(&(cairn_identity){.job = settings->run.job}, record)) {
+        if (record->transparent == 0 && cairn_run_has_snapshots(cairn_run_facts_of(dir, record))) {
+            stored = RUN_STORED_NAMED_STATE;
+        } else if (record->transparent > 0 && !record->finished && !settings->run.start_over) {
+            stored = record->script ? RUN_STORED_SCRIPT : RUN_STORED_RANKS;
         }
     }
-    return false;
+    cairn_run_record_free(record);
+    return stored;
+}
+
+/* The name may end with a task's number or a hash. */
+static bool may_be_default_dir(const char *name, const char *const names[static 3])
+{
+    return cairn_take_text(&name, "cairn-") && (cairn_starts_with(name, names[0]) ||
+                                                cairn_starts_with(name, names[1]) || cairn_starts_with(name, names[2]));
+}
+
+run_stored run_find_stored(const run_settings *settings)
+{
+    const char *const *const job = settings->run.job;
+
+    if (settings->run.dir != NULL) {
+        return stored_in(settings->run.dir, settings);
+    }
+    const char *const names[] = {cairn_path_base(job[0]), run_name_of(job), run_script_name_of(job)};
+
+    CAIRN_DIR_EACH(entry, ".") {
+        const run_stored stored =
+            may_be_default_dir(entry.name, names) ? stored_in(entry.name, settings) : RUN_STORED_NOTHING;
+
+        if (stored != RUN_STORED_NOTHING) {
+            return stored;
+        }
+    }
+    return RUN_STORED_NOTHING;
 }

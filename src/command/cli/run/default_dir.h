@@ -20,7 +20,15 @@ typedef enum run_form {
 
 /* The form of this job's unfinished run in the start's DIR. */
 run_form run_continued_form(const cairn_run_options *options);
-/* Whether a DIR that the start may choose has snapshots of named state from this very job. */
-bool run_has_named_snapshots(const run_settings *settings);
+
+typedef enum run_stored {
+    RUN_STORED_NOTHING,
+    RUN_STORED_NAMED_STATE, /* snapshots of it */
+    RUN_STORED_RANKS,       /* an unfinished transparent run */
+    RUN_STORED_SCRIPT       /* the same of a command that runs once */
+} run_stored;
+
+/* What this very job has left in a DIR that the start may choose. */
+run_stored run_find_stored(const run_settings *settings);
 
 #endif

@@ -1,8 +1,8 @@
 /* `cairn [OPTIONS] [--] COMMAND [ARGS]`: a transparent run of the command as the user would type it
  * without Cairn. This only completes the settings, and run.c starts the run.
  *
- * `cairn run COMMAND` is the same, unless something asks for ranks. A wrapper can hide its program,
- * so that is a guess: if the job calls MPI_Init, it rolls back and starts again with ranks. */
+ * `cairn run COMMAND`, at the end of this file, starts ranks. No script is read, and no job is
+ * started twice: where the line and the executable leave the form open, the line is refused. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/default_dir.h"
@@ -17,10 +17,8 @@
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
-#include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
-#include "protocols/snapshot/interval.h"
 
 #include <ctype.h>
 #include <dlfcn.h>
@@ -178,7 +176,7 @@ static run_form choose_form(const cairn_run_options *options)
     if (runs_without_companion(options->job[0])) {
         return RUN_FORM_RANK;
     }
-    if (options->container == NULL || run_detect_mode(options->job, true) == RUN_AS_SCRIPT) {
+    if (options->container == NULL || run_is_launcher(options->job)) {
         return RUN_FORM_SCRIPT;
     }
     if (continued == RUN_FORM_SCRIPT) {
@@ -194,44 +192,6 @@ static run_form choose_form(const cairn_run_options *options)
     return RUN_FORM_RANK;
 }
 
-/* Names a given option that a script only passes on to its steps, or returns NULL. */
-static const char *option_for_steps(const cairn_run_options *options)
-{
-    cairn_intervals levels;
-
-    if (options->interval != NULL && cairn_intervals_parse(options->interval, &levels) &&
-        (levels.local >= 0 || levels.memory >= 0)) {
-        return "an interval for `local` or `memory`";
-    }
-    if (options->spares != NO_SPARES) {
-        return "--spares";
-    }
-    if (options->watch != NULL) {
-        return "--watch";
-    }
-    return options->wait_timeout > 0 ? "--wait-timeout" : NULL;
-}
-
-static int check_without_ranks(const cairn_run_options *options)
-{
-    const char *const option = option_for_steps(options);
-
-    if ((option == NULL && options->kill_count == 0) || run_detect_mode(options->job, true) == RUN_AS_SCRIPT) {
-        return RUN_CONTINUE;
-    }
-    for (uint32_t i = 0; i < options->kill_count; i++) {
-        if (options->kills[i].rank > 0) {
-            return cairn_cli_usage_error("run", "--kill: there is no rank %u; a command without a launcher is rank 0",
-                                         options->kills[i].rank);
-        }
-    }
-    if (option != NULL) {
-        fprintf(stderr, "cairn: warning: %s applies only to the ranks of a launcher. Without one, give Cairn -n 1\n",
-                option);
-    }
-    return RUN_CONTINUE;
-}
-
 static int choose_mode(run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
@@ -244,10 +204,7 @@ static int choose_mode(run_settings *settings)
 
     if (form == RUN_FORM_RANK) {
         status = run_take_option(settings, run_find_option("processes"), "1");
-    } else if (form != RUN_FORM_NONE) {
-        status = check_without_ranks(options);
-    }
-    if (status == RUN_CONTINUE && form == RUN_FORM_ENCLOSED) {
+    } else if (form == RUN_FORM_ENCLOSED) {
         status = run_take_option(settings, run_find_option("enclosed"), NULL);
     }
     return status == RUN_CONTINUE
@@ -290,45 +247,56 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
 
 /* ---------------------------------------------------------------- cairn run */
 
-/* These options choose a mode, place ranks, serve only named state, or come from the batch scripts. */
-static bool has_option_for_ranks(const run_settings *settings)
+static int refuse_without_number(const run_settings *settings)
 {
-    const cairn_run_options *const options = &settings->run;
-    bool has = options->ranks > 0;
+    cairn_strings with_number = {0};
+    cairn_pack once = {0};
+    cairn_pack in_ranks = {0};
 
-    for (const char *const *name = CAIRN_ARGV("transparent", "script", "undo-files", "mpi", "hostfile", "launcher",
-                                              "mpirun-args", "srun-args", "copies", "survive", "resume-with",
-                                              "hang-timeout", "final-snapshot", "from", "from-finished", "take-over");
-         *name != NULL; name++) {
-        has = has || cairn_strings_find(&settings->given, *name) != NULL;
+    cairn_strings_add(&with_number, "processes=N");
+    for (size_t i = 0; i < settings->given.count; i++) {
+        cairn_strings_add(&with_number, "%s", settings->given.items[i]);
     }
-    for (uint32_t i = 0; i < options->kill_count; i++) {
-        has = has || options->kills[i].is_percent ||
-              (options->kills[i].rank > 0 && run_detect_mode(options->job, true) != RUN_AS_SCRIPT);
-    }
-    return has;
+    run_line_in_front(&once, cairn_program_name(), &settings->given, settings->run.job);
+    run_line_of_run(&in_ranks, cairn_program_name(), &with_number, settings->run.job);
+    fprintf(stderr,
+            "cairn: run: %s links neither MPI nor Cairn, so say how often it is to run\n"
+            "  once, as a serial program or a job script: %s\n"
+            "  in each of N ranks: %s\n",
+            *run_program_of(settings->run.job), cairn_shell_text(&once), cairn_shell_text(&in_ranks));
+    free(once.data);
+    free(in_ranks.data);
+    cairn_strings_free(&with_number);
+    return CAIRN_EXIT_USAGE;
 }
 
-static bool wants_ranks(const run_settings *settings)
+/* The batch scripts, which give --take-over, mean the tasks of their allocation. */
+static bool asks_for_ranks(const run_settings *settings, run_stored stored)
 {
-    const char *const *const job = settings->run.job;
-    const bool is_named_rehearsal = cairn_config_is_set(CONFIG_PLAN);
-    char companion[CAIRN_PATH_BYTES];
+    const cairn_run_options *const options = &settings->run;
 
-    if (has_option_for_ranks(settings) || is_named_rehearsal || is_in_script() ||
-        cairn_companion_find(companion, NULL) != CAIRN_OK || run_has_named_snapshots(settings)) {
-        return true;
+    if (options->ranks > 0 || stored != RUN_STORED_NOTHING) {
+        return options->ranks > 0 || stored != RUN_STORED_SCRIPT;
     }
-    if (run_is_launcher(job)) {
-        return false;
-    }
-    const run_links links = run_job_links(job);
+    return options->take_over > 0 || run_job_links(options->job) != RUN_LINKS_NOTHING;
+}
 
-    /* Neither the program in a container nor its MPI_Init may be visible. */
-    if (links == RUN_LINKS_CAIRN || cairn_is_container_runtime(cairn_path_base(*run_program_of(job)))) {
-        return true;
+static int start_ranks(run_settings *settings)
+{
+    const run_stored stored = run_find_stored(settings);
+
+    if (run_is_launcher(settings->run.job) && !settings->transparent && !settings->script) {
+        return start_in_front(settings);
     }
-    return (links == RUN_LINKS_MPI || run_shows_ranks(job)) && run_detect_mode(job, true) != RUN_AS_SCRIPT;
+    if (settings->script || asks_for_ranks(settings, stored)) {
+        return run_start(settings);
+    }
+    if (settings->transparent) {
+        const int status = run_take_option(settings, run_find_option("script"), NULL);
+
+        return status == RUN_CONTINUE ? run_start(settings) : status;
+    }
+    return stored == RUN_STORED_SCRIPT ? start_in_front(settings) : refuse_without_number(settings);
 }
 
 int cairn_cli_run(int argc, char **argv)
@@ -337,16 +305,8 @@ int cairn_cli_run(int argc, char **argv)
     int status = run_read_options(&settings, argc, argv, NULL);
 
     settings.run.job = (const char *const *)argv + optind;
-    if (status == RUN_CONTINUE && optind < argc && !wants_ranks(&settings)) {
-        run_settings guess = settings;
-
-        guess.may_be_wrapper = !run_is_launcher(guess.run.job);
-        status = start_in_front(&guess);
-        settings.given = guess.given; /* a refusal may have extended the list */
-    }
-    if (status == RUN_CONTINUE || status == RUN_WRONG_GUESS) {
-        settings.run.has_changed_mode = status == RUN_WRONG_GUESS;
-        status = run_start(&settings);
+    if (status == RUN_CONTINUE) {
+        status = optind < argc ? start_ranks(&settings) : run_start(&settings);
     }
     cairn_strings_free(&settings.given);
     return status;

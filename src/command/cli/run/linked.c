@@ -3,12 +3,6 @@
 #include "command/cli/run/detect.h"
 #include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/program.h"
-#include "foundation/base/text.h"
-#include "foundation/os/file.h"
-
-#include <sys/stat.h>
-
-#define TEXT_BYTES 16384
 
 bool run_find_program(const char *name, char path[CAIRN_PATH_BYTES])
 {
@@ -34,47 +28,16 @@ run_links run_program_links(const char *name)
     return found.uses_mpi || found.has_static_mpi ? RUN_LINKS_MPI : RUN_LINKS_NOTHING;
 }
 
-static run_links most(run_links a, run_links b)
-{
-    return a > b ? a : b;
-}
-
-/* Looks at the paths in a word of the command, or in the text of the file that it names. */
-static run_links word_links(const char *word)
-{
-    static const char separators[] = " \t\n\"';&|()=";
-    char path[CAIRN_PATH_BYTES];
-    const char *const file = cairn_find_in_path(word, path) ? path : word;
-    char text[TEXT_BYTES];
-    char *rest = NULL;
-    run_links found = RUN_LINKS_NOTHING;
-    struct stat about;
-
-    if (stat(file, &about) != 0 || !S_ISREG(about.st_mode) || cairn_file_read_start(file, text, sizeof text) <= 0) {
-        (void)snprintf(text, sizeof text, "%s", word);
-    } else if (cairn_starts_with(text, "\177ELF")) {
-        return run_program_links(file);
-    }
-    if (strstr(text, "import cairn") != NULL || strstr(text, "from cairn ") != NULL) {
-        return RUN_LINKS_CAIRN;
-    }
-    for (const char *name = strtok_r(text, separators, &rest); name != NULL; name = strtok_r(NULL, separators, &rest)) {
-        if (strchr(name, '/') != NULL) {
-            found = most(found, run_program_links(name));
-        }
-    }
-    return found;
-}
-
 run_links run_job_links(const char *const *job)
 {
-    run_links found = run_program_links(*run_program_of(job));
+    const char *const *const program = run_program_of(job);
+    const run_links found = run_program_links(*program);
+    char path[CAIRN_PATH_BYTES];
 
-    if (found != RUN_LINKS_NOTHING) { /* it is no wrapper */
-        return found;
-    }
-    for (; *job != NULL && found != RUN_LINKS_CAIRN; job++) {
-        found = most(found, word_links(*job));
+    for (const char *const *word = program + 1; found == RUN_LINKS_NOTHING && *word != NULL; word++) {
+        if (cairn_find_in_path(*word, path) && run_program_links(path) == RUN_LINKS_CAIRN) {
+            return RUN_LINKS_CAIRN;
+        }
     }
     return found;
 }

@@ -7,7 +7,6 @@
 #include "command/cli/run/script.h"
 #include "command/cli/run/time_limit.h"
 #include "command/cli/runs/choice.h"
-#include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/build_tool.h"
@@ -52,7 +51,6 @@ typedef struct command_line {
     char **resume_arguments;
     cairn_strings resumed_job;
     cairn_origin origin;
-    run_mode mode;
     bool implies_undo_files, implies_script;
 } command_line;
 
@@ -141,21 +139,13 @@ static int resolve_kind(command_line *line)
                       "of ranks",
                       options->ranks);
     }
-    if (settings->transparent && !settings->script && options->ranks <= 1 && !options->has_changed_mode) {
-        line->mode = run_choose_mode(options);
-    }
-    line->implies_script = line->mode != RUN_AS_RANKS;
-    if (settings->script && settings->may_be_wrapper && run_may_guess(options)) {
-        line->mode = RUN_AS_GUESSED_SCRIPT;
-    }
-    /* `cairn resume` has its --script from the earlier start. */
-    options->is_guess = line->mode == RUN_AS_GUESSED_SCRIPT ||
-                        (settings->script && settings->usage != &cairn_run_usage && run_has_guessed(options->dir));
+    line->implies_script =
+        settings->transparent && !settings->script && options->ranks <= 1 && run_implies_script(options);
     settings->script = settings->script || line->implies_script;
     options->kind = kind_of(settings);
     if (options->kind.is_script) {
         options->ranks = 1;
-        options->shows_no_launcher = options->kill_count > 0 && run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
+        options->shows_no_launcher = !run_is_launcher(options->job);
         return CONTINUE;
     }
     if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->kind.saves_processes) {
@@ -562,15 +552,14 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
     return status;
 }
 
-/* Sets *is_changed if the job is to be started again, in the new *mode. */
-static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
+static int start(const run_settings *settings)
 {
     static line_step *const steps[] = {
         resolve_job,         resolve_dir,      resolve_from,          resolve_kind,      follow_origin,
         resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent, resolve_hook,
         check_undo_files,    check_others,     leave_requeued_script, describe,          redirect_job_files,
         make_resumed_job};
-    command_line line = {.settings = *settings, .mode = *mode};
+    command_line line = {.settings = *settings};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
     if (status == CONTINUE) {
@@ -578,12 +567,6 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
         const cairn_run_options options = of_run->kind.is_script ? cairn_script_options(of_run) : *of_run;
 
         status = cairn_supervise(&options);
-        *is_changed = status == CAIRN_EXIT_USAGE && options.kind.saves_processes && run_may_change_mode(&options) &&
-                      settings->run.ranks <= 1 && (!options.kind.is_script || line.mode == RUN_AS_GUESSED_SCRIPT);
-        *mode = line.mode;
-        if (*is_changed) {
-            *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
-        }
     }
     cairn_strings_free(&line.resumed_job);
     cairn_job_files_release(&line.settings.run.job_files);
@@ -613,19 +596,17 @@ int run_check_for_script(const run_settings *settings)
     return take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 }
 
-/* The next attempt of --own-restart continues the last one, and keeps its mode. */
+/* The next attempt of --own-restart continues the last one. */
 static void prepare_attempt(cairn_run_options *options)
 {
-    options->has_changed_mode = true;
+    options->is_next_attempt = true;
     options->start_over = false;
     options->kill_count = 0;
 }
 
-/* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
 static int start_in_dir(const run_settings *settings)
 {
     run_settings next = *settings;
-    run_mode mode = RUN_AS_RANKS;
     cairn_attempts attempts = {0};
     cairn_error error;
 
@@ -639,37 +620,16 @@ static int start_in_dir(const run_settings *settings)
     CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s begins as process %d (commit %s)", settings->usage->name, (int)getpid(),
                 cairn_source_commit);
     next.run.attempts = &attempts;
-    for (;;) {
-        bool is_changed = false;
-        const int status = start(&next, &mode, &is_changed);
+    int status = start(&next);
 
-        if (status == CAIRN_BEGINS_AGAIN) {
-            prepare_attempt(&next.run);
-            continue;
-        }
-        cairn_nodelist_free(&attempts.lost);
-        if (!is_changed) {
-            CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
-            cairn_debug_end();
-            return status;
-        }
-        cairn_cli_begin_message(settings->usage->name);
-        fprintf(stderr, "starting again %s\n", mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
-        if (settings->may_be_wrapper && mode == RUN_AS_RANKS) {
-            cairn_debug_end();
-            return RUN_WRONG_GUESS;
-        }
-        next.run.has_changed_mode = true;
+    while (status == CAIRN_BEGINS_AGAIN) {
+        prepare_attempt(&next.run);
+        status = start(&next);
     }
-}
-
-static bool has_run(const char *dir, const void *run)
-{
-    cairn_run_record *record = NULL;
-    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && strcmp(record->run, run) == 0;
-
-    cairn_run_record_free(record);
-    return has;
+    cairn_nodelist_free(&attempts.lost);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
+    cairn_debug_end();
+    return status;
 }
 
 /* The kind of a run may depend on its DIR, which is not chosen yet. */
@@ -735,10 +695,6 @@ int run_start(const run_settings *settings)
     }
     runs_choice_end(&choice, status);
     cairn_strings_free(&placed.given);
-    if (status == RUN_WRONG_GUESS && choice.has_made_dir &&
-        settings->run.dir == NULL) { /* a run with ranks may have another default DIR */
-        (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
-    }
     cairn_build_tool_exit(status);
     return status;
 }

@@ -5,9 +5,8 @@
 #include "command/supervisor/options.h"
 #include "foundation/usage/usage.h"
 
-#define RUN_CONTINUE    (-1)       /* instead of an exit status */
-#define RUN_WRONG_GUESS (-2)       /* likewise: the job is a wrapper, and its files are rolled back */
-#define NO_SPARES       UINT32_MAX /* differs from --spares 0 */
+#define RUN_CONTINUE (-1)       /* instead of an exit status */
+#define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
 
 /* The table does not store these: two may be repeated, and of each pair the later one counts. */
 enum {
@@ -28,7 +27,7 @@ typedef struct run_settings {
     const char *workdir;
 
     bool is_in_front;    /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
-    bool may_be_wrapper; /* `cairn run` has chosen that form on a guess */
+    bool may_be_wrapper; /* a rehearsal's job may turn out to name its state */
     /* Adds options once DIR is chosen, and returns RUN_CONTINUE or an exit status; or is NULL. */
     int (*complete)(struct run_settings *settings);
 
@@ -46,7 +45,7 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
 /* The checks for a job script that do not depend on its allocation. */
 int run_check_for_script(const run_settings *settings);
 
-/* Checks the settings, and runs their job. Returns the exit status, or RUN_WRONG_GUESS. */
+/* Checks the settings, and runs their job. Returns the exit status. */
 int run_start(const run_settings *settings);
 
 #endif

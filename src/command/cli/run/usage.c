@@ -42,7 +42,8 @@ static const cairn_usage_row rows[] = {
     USAGE_HEADING("Starting and resuming"),
     USAGE_BOOL("script", 0, run_settings, script,
                "checkpoint an unmodified job script: it runs once, and each mpirun or srun in it is a step with "
-               "snapshots of its own. `cairn SCRIPT` implies this if the script calls a launcher or has #SBATCH lines"),
+               "snapshots of its own. `cairn SCRIPT` implies this. With --container, the script stays outside, and "
+               "only its steps run inside"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
     FLAG("share", share,
          "let other users read DIR as far as the umask allows: the command line, the logs and named state, but no "

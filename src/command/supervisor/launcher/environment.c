@@ -73,7 +73,7 @@ static void override_number(cairn_command *command, cairn_config variable, doubl
 }
 
 /* Passes on the orders of --kill that have not been carried out, timed from this launch. A script
- * that calls a launcher leaves them to its steps. */
+ * is rank 0 until a step takes the orders from it (steps/child.c). */
 static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 {
     const bool is_for_steps = plan->options->kind.is_script && !plan->options->shows_no_launcher;
@@ -117,8 +117,6 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
     override(command, CONFIG_CLOCK_GAPS,
              plan->clock_gaps != NULL ? cairn_clock_gaps_format(gaps, plan->clock_gaps) : "");
-    override(command, CONFIG_MAY_BE_WRAPPER,
-             plan->number == 0 && plan->options->is_guess && plan->options->invocation->in_front != 0 ? "1" : "");
     override(command, CONFIG_SHARE, cairn_modes_are_shared() ? "1" : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");

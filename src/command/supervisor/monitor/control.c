@@ -141,14 +141,6 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     return CAIRN_OK;
 }
 
-/* The signal is blocked, and so waits for the next start. A request in DIR stays there anyway. */
-void cairn_monitor_control_hand_over(const cairn_monitor_control *control)
-{
-    if (control->shutdown.by_signal && cairn_rundir_has(control->options->dir, RUNDIR_IS_SCRIPT)) {
-        (void)kill(getpid(), SIGTERM);
-    }
-}
-
 void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
 {
     char path[CAIRN_PATH_BYTES];

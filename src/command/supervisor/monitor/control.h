@@ -83,8 +83,6 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
 cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_error *error);
 /* Removes the directory for `cairn snapshot`, unless the lock is lost or was never taken. */
 void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
-/* Keeps a stop for the start in the other mode, if one follows (cli/run/script.h). */
-void cairn_monitor_control_hand_over(const cairn_monitor_control *control);
 
 /* These five return true if a shutdown has just been requested. The caller then announces it. The
  * first one also suspends the job on SIGTSTP, and then returns only when that continues. */

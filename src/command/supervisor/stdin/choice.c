@@ -189,7 +189,7 @@ static bool may_continue(const cairn_run_record *record, const cairn_run_options
     if (cairn_own_restart_follows(options, record)) {
         return false;
     }
-    return !options->start_over && !options->has_changed_mode &&
+    return !options->start_over && !options->is_next_attempt &&
            cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
            (!record->finished || options->unless_done >= 0 || options->back_to > 0 || options->from != NULL);
 }

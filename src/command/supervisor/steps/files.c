@@ -199,8 +199,7 @@ cairn_status cairn_steps_discard_earlier(const cairn_run *run, cairn_error *erro
     (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
     CAIRN_DIR_EACH(entry, steps) {
         (void)cairn_path_join(path, steps, entry.name);
-        if (status == CAIRN_OK && cairn_rundir_identify(entry.name, &(cairn_rundir_entry){RUNDIR_STEPS}, &kind) &&
-            kind != RUNDIR_GUESS) {
+        if (status == CAIRN_OK && cairn_rundir_identify(entry.name, &(cairn_rundir_entry){RUNDIR_STEPS}, &kind)) {
             status = kind == RUNDIR_STEP ? discard_step(run, path, error) : cairn_rundir_remove(path, kind, error);
         }
     }

@@ -23,7 +23,6 @@ const cairn_scheduler cairn_grid_engine = {
                "ARC=", "RESTARTED="},
     .ids = {"JOB_ID", "SGE_O_WORKDIR"},
     .warning_signals = 1U << SIGUSR1 | 1U << SIGUSR2, /* by s_rt, and by qsub -notify */
-    .directive = "#$ -",
     /* qresub, qhold and qrls are links to qalter, and qrsh and qlogin are links to qsh. */
     .run_once = {{"qsub", .without_input = "no input read from stdin"},
                  {.name = "qdel"},

@@ -20,7 +20,6 @@ const cairn_scheduler cairn_lsf = {
     .of_job = {"LSB_", "LSF_", "LS_JOBPID="},
     .ids = {"LSB_JOBID", "LSB_BATCH_JID"},
     .warning_signals = 1U << SIGTERM | 1U << SIGUSR1 | 1U << SIGUSR2, /* the second by bsub -wa */
-    .directive = "#BSUB",
     .run_once = {{"bsub", .without_input = "No command is specified"},
                  {.name = "bkill"},
                  {.name = "bmod"},

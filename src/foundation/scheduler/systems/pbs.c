@@ -20,7 +20,6 @@ const cairn_scheduler cairn_pbs = {
     .warning_signals = 1U << SIGTERM,
     .signals_ssh = true,
     .notices = {"=>> PBS: "},
-    .directive = "#PBS",
     .run_once = {{"qsub", .flags = "fGhInVxXz"}, /* with Torque's */
                  {.name = "qdel"},
                  {.name = "qalter"},

@@ -38,7 +38,6 @@ const cairn_scheduler cairn_slurm = {
     .kill_wait = 30,
     .temporary_parents = {"/tmp", "/scratch", "/scratch/local", "/local", "/local/scratch", "/lscratch"},
     .notices = {"slurmstepd", "error: *** "},
-    .directive = "#SBATCH",
     .clients = {"squeue", "sinfo", "sacct", "sacctmgr", "sstat", "sprio", "sshare", "sreport", "sdiag", "srun",
                 "salloc", "sattach", "sbcast"},
     .run_once = {{"sbatch", .without_input = "Batch script is empty"},

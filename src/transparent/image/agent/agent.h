@@ -59,8 +59,6 @@ const char *cairn_agent_tools(void);
 const char *cairn_agent_script_dir(void);
 /* The value of CONFIG_DETOUR for this launch (rundir/lost.h), or "". */
 const char *cairn_agent_detour(void);
-/* A process calls MPI_Init without a launcher. Ends the run if the script is one on a guess. */
-void cairn_agent_note_lone_mpi(void);
 /* Whether the sender is neither in the tree, nor its owner, nor free to signal left-over jobs. */
 bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */

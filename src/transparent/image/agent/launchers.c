@@ -10,7 +10,6 @@
  *
  * Below a launcher that runs natively, nothing is replaced. */
 #include "foundation/base/array.h"
-#include "foundation/rundir/steps/guess.h"
 #include "foundation/rundir/steps/native.h"
 #include "foundation/scheduler/scheduler.h"
 #include "transparent/image/agent/parts.h"
@@ -236,26 +235,6 @@ static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
     (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
 }
 
-/* Makes a system call on CAIRN_GUESS_FILE, without flags. Returns whether that has succeeded. */
-static bool call_on_guess(long number)
-{
-    char path[sizeof cairn_self.control->script.dir + sizeof CAIRN_GUESS_FILE];
-
-    (void)snprintf(path, sizeof path, "%s/" CAIRN_GUESS_FILE, cairn_agent_script_dir());
-    return CAIRN_SYSTEM_CALL(number, AT_FDCWD, path) == 0;
-}
-
-void cairn_agent_note_lone_mpi(void)
-{
-    if (cairn_agent_script_dir() != NULL && call_on_guess(SYS_faccessat)) {
-        cairn_self.control->is_script_after_all = true;
-        refuse(CAIRN_EXIT_USAGE, program_invocation_short_name,
-               "has called MPI_Init without a launcher, in a job that was taken for a job script. If the job is to "
-               "run in every rank, give `cairn run` -n RANKS and --start-over; to continue with one process, give it "
-               "--script");
-    }
-}
-
 void cairn_agent_need_own_mpi(void)
 {
     if (cairn_agent_attach() != NULL) {
@@ -381,13 +360,10 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
             "Intel MPI) or Slurm's srun");
     }
     if (control->script.dir[0] == '\0') {
-        cairn_self.control->is_script_after_all = true;
+        cairn_self.control->has_wrong_form = true;
         refuse(CAIRN_EXIT_USAGE, name,
-               "was called by a rank of a transparent run: to run a job script, whose launchers become steps, give "
-               "Cairn `--script --start-over`");
-    }
-    if (kind != COMMAND) {
-        (void)call_on_guess(SYS_unlinkat);
+               "was called by a rank. A job script runs once, and its launchers become steps: cairn --start-over "
+               "COMMAND, without `run` and -n");
     }
     start_standin(path, kind != UNSUPPORTED, argv);
     char reason[200];
