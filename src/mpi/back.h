@@ -76,8 +76,8 @@ typedef struct back_events {
 } back_events;
 
 /* Initialises Open MPI and joins the job. Collective. `threads` asks Open MPI for
- * MPI_THREAD_MULTIPLE. `caller` is the return address of MPI_Init_thread. `events` is kept. */
-void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events);
+ * MPI_THREAD_MULTIPLE. `events` is kept. */
+void back_init(int *argc, char ***argv, bool threads, const back_events *events);
 /* Leaves the job and finalises Open MPI. Collective. */
 void back_finalize(void);
 /* Ends all ranks with this exit status, after one line on standard error unless `format` is NULL.

@@ -2,7 +2,7 @@
 #
 #   cairn          libcairn: the modules marked LIBCAIRN. Static, unless BUILD_SHARED_LIBS is set
 #   cairn_inside   the same objects for the jobs and tests of this tree, which also call internal functions
-#   cairnmpi       libcairnmpi: libcairn and MPI's functions. Always shared, so that it can be preloaded
+#   cairnmpi       libcairnmpi: libcairn and MPI's functions. Always shared
 include(package/PrivateLibraries.cmake)
 get_property(libcairn_modules GLOBAL PROPERTY CAIRN_LIBCAIRN_MODULES)
 list(TRANSFORM libcairn_modules REPLACE ".+" "$<TARGET_OBJECTS:\\0>" OUTPUT_VARIABLE libcairn_objects)

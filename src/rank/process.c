@@ -177,6 +177,23 @@ static void tell_rehearsal(void)
     }
 }
 
+/* `cairn run` may have taken this program's wrapper for an unmodified program. The MPI_Init of such a
+ * rank does not reach libcairnmpi, so this cannot wait for cairn_init. */
+__attribute__((constructor)) static void tell_agent(void)
+{
+    const char *const preloaded = getenv("LD_PRELOAD");
+    void (*note)(void) = NULL;
+
+    /* A dlsym that fails calls the program's allocator, which may not be ready before main. */
+    if (preloaded == NULL || strstr(preloaded, "/libcairn-agent.") == NULL) {
+        return;
+    }
+    *(void **)&note = dlsym(RTLD_DEFAULT, "cairn_agent_note_libcairn");
+    if (note != NULL) {
+        note();
+    }
+}
+
 cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 {
     cairn_process *p = cairn_process_new(&cairn_hook_table);

@@ -43,7 +43,7 @@ topics=("$@")
 # Those that need the cluster for themselves are the last. "killed" must not run beside "local",
 # since a slurmd that is killed never runs the epilog of a job that is just ending on its node.
 [ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch stand_in
-    salloc unchanged commands itself launchers in_front job_steps environment fallback connected outside scratch local
+    salloc commands itself launchers in_front job_steps environment fallback connected outside scratch local
     stopped rehearse debug alone killed kinds sbatch_lost idle cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null

@@ -24,7 +24,7 @@ mpirun_options=() # such as a placement; no word may have a space
 # A program layer_NAME is linked with libcairnmpi, so `cairn mpirun` gets the plain build of its
 # source, plain_NAME. Any other program is plain, and libcairnmpi is preloaded into it.
 run_on_back() {
-    local ranks=$1 options=(--dir "$dir") program
+    local ranks=$1 options=(--dir "$dir") prefix=() program
     while shift && [ "$1" != -- ]; do
         options+=("$1")
     done
@@ -40,11 +40,11 @@ run_on_back() {
             "${options[@]}" mpirun --oversubscribe "${mpirun_options[@]}" -n "$ranks" "$program" "$@"
         ;;
     libcairnmpi)
-        [[ $program == "$tools"/layer_* ]] || options+=(--mpi=yes)
+        [[ $program == "$tools"/layer_* ]] || prefix=("${on_libcairnmpi[@]}")
         [ "${#mpirun_options[@]}" -eq 0 ] || options+=(--mpirun-args "${mpirun_options[*]}")
         # The ordinary user of transparent/common.sh may be unable to reach the library.
-        run "${before_cairn[@]}" env -C "$work" "$build/bin/cairn" run --quiet "${options[@]}" -n "$ranks" -- \
-            "$program" "$@"
+        run "${before_cairn[@]}" env -C "$work" "$build/bin/cairn" run --named-state --quiet "${options[@]}" \
+            -n "$ranks" -- "${prefix[@]}" "$program" "$@"
         ;;
     *) give_up "there is no back $back" ;;
     esac

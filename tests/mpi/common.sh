@@ -6,6 +6,7 @@ top=${CAIRN_SOURCE:-$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)}
 cairn=$build/bin/cairn
 jobs=$build/jobs
 tools=$build/tests
+on_libcairnmpi=(env "LD_PRELOAD=$build/src/libcairnmpi.so") # before a plain program, with --named-state
 # How many times slower than a good machine this one may be: every limit and every deadline of a wait is that much longer. They are
 # there to end what hangs, and prove nothing else.
 slowness=${CAIRN_TEST_SLOW:-4}

@@ -29,6 +29,6 @@ printf '%s\n' '#!/bin/sh' "[ \"\$1\" != --version ] || exec $(command -v mpirun)
     >"$room/old/mpirun"
 chmod +x "$room"/old/*
 run env "PATH=$room/old:$PATH" SLURM_JOB_ID=1 "SLURM_JOB_NODELIST=$(uname -n)" SLURM_TASKS_PER_NODE=1 SLURM_NTASKS=1 \
-    "$cairn" run -n 1 --dir "$room/slurm" --restarts 0 -- true
+    "$cairn" run --named-state -n 1 --dir "$room/slurm" --restarts 0 -- true
 expect_text "$out" '^SigBlk:.0*4000$' "$what"
 report

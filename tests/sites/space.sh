@@ -29,7 +29,7 @@ leave_free() {
 # start OPTION...
 start() {
     rm -f "$gate"
-    begin "$cairn" run --quiet --restarts 0 -n 2 --dir "$dir" "$@" -- "${job[@]}"
+    begin "$cairn" run --named-state --quiet --restarts 0 -n 2 --dir "$dir" "$@" -- "${job[@]}"
     await_status "$dir" '"phase":"computing"'
 }
 

@@ -297,17 +297,12 @@ static void lost_hosts(void)
 static void of_the_loader(void)
 {
 #define OBJECT(NAME) "ERROR: ld.so: object '/usr/lib/" NAME "' from LD_PRELOAD cannot be preloaded ("
-    check("before\n" OBJECT("libcairnmpi.so.0") "cannot open shared object file): ignored.\nafter\n", "before\nafter\n",
-          -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(report.load_error, "cannot open shared object file");
-    CU_ASSERT_TRUE(report.preload_ignored);
+    check("before\n" OBJECT("libcairn-guard.so") "cannot open shared object file): ignored.\nafter\n",
+          "before\nafter\n", -1, -1, -1);
     check(OBJECT("libother.so") "wrong ELF class: ELFCLASS32): ignored.\n",
           OBJECT("libother.so") "wrong ELF class: ELFCLASS32): ignored.\n", -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(report.load_error, "");
     check("./a: error while loading shared libraries: libz.so: cannot open\n",
           "./a: error while loading shared libraries: libz.so: cannot open\n", -1, -1, -1);
-    CU_ASSERT_STRING_EQUAL(report.load_error, "libz.so: cannot open");
-    CU_ASSERT_FALSE(report.preload_ignored);
 #undef OBJECT
 }
 

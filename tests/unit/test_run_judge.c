@@ -83,8 +83,6 @@ static void a_killed_rank(void)
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "a rank was killed (signal 9)"));
     report_signal(2, SIGSEGV);
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "rank 2 crashed"));
-    program.is_preloaded = true; /* it has no snapshot, and would crash again */
-    CU_ASSERT(is_judged(CAIRN_OUTCOME_FAILED, 128 + SIGSEGV, "rank 2 crashed"));
     evidence.report.host_lost = true;
     CU_ASSERT(is_judged(CAIRN_OUTCOME_RESTART, 0, "was lost"));
 }

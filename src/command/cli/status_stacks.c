@@ -45,8 +45,7 @@ static int show_stacks(const char *dir, double timeout, bool is_json, bool is_fu
     const size_t silent = count_activity(ranks, "silent");
 
     if (silent == json_array_size(ranks)) {
-        printf("no rank answers: the job is starting or stopped, or its MPI calls bypass Cairn\n"
-               "Start an MPI program that does not link Cairn with `cairn run --mpi yes`.\n");
+        printf("no rank answers: the job is starting or stopped, or its MPI calls bypass Cairn\n");
         json_decref(picture);
         return CAIRN_EXIT_OK;
     }

@@ -36,9 +36,7 @@ static cairn_status find_launch(survey *s, cairn_error *error)
         status = cairn_fail(error, CAIRN_E_STATE, "the job in %s has just been relaunched; try again", s->dir);
     } else if (!cairn_rundir_has(s->dir, RUNDIR_SUMMARY)) {
         status = cairn_fail(error, CAIRN_E_STATE,
-                            "no rank in %s can be asked: the job is starting, or its program does not link Cairn and "
-                            "was started without `--mpi yes`, --watch or --transparent",
-                            s->dir);
+                            "no rank in %s can be asked: the job is starting, or its MPI calls bypass Cairn", s->dir);
     } else if (s->count == 0) {
         s->launch = run.record->launches - 1;
         s->count = (uint32_t)run.ranks;

@@ -49,19 +49,12 @@ cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error)
     }
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "--undo-files: %s names no state, so it has no snapshots; --transparent saves it, and rolls "
-                          "its files back too",
+                          "--undo-files: %s names no state, so it has no snapshots. Without the option, it is saved "
+                          "whole, and its files roll back too",
                           program->name);
     }
     (void)cairn_companion_find(program->companion, NULL); /* only a host without a seccomp listener needs a tool */
     return CAIRN_OK;
-}
-
-const char *cairn_companion_hint(const cairn_run_options *options)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return options->hint != NULL && cairn_companion_find(path, NULL) == CAIRN_OK ? options->hint : "";
 }
 
 /* Refuses what the chooser would refuse (src/transparent/chooser). */
@@ -109,8 +102,8 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
      * snapshots. */
     if (cairn_is_container_runtime(name) && !cairn_container_is_known(name) && !options->kind.is_part) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "--transparent: a program behind %s cannot be saved. Give the container's command as an "
-                          "option: --container '%s ...' -- PROGRAM",
+                          "a program behind %s cannot be saved. Give the container's command as an "
+                          "option: --container '%s ...' -- PROGRAM. If it names its state: cairn run --named-state ...",
                           name, name);
     }
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
@@ -156,7 +149,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
         return CAIRN_OK;
     }
     if (found.missing > 0) {
-        cairn_inspection_describe_gap(&found, "Cairn", gap, sizeof gap);
+        cairn_inspection_describe_gap(&found, gap, sizeof gap);
         cairn_console_print(console, CAIRN_NOTE, "%s; such a call ends the job", gap);
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;

@@ -13,10 +13,6 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
  * cairn-tracer lies beside that. */
 cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error);
 
-/* For the end of a message about a program without snapshots: names the option, or is "" if it is
- * missing. */
-const char *cairn_companion_hint(const cairn_run_options *options);
-
 /* NULL, unless this is a static program that cannot run under a companion. Then what to do. */
 const char *cairn_companion_static_cure(const cairn_inspection *found);
 

@@ -4,7 +4,6 @@
 
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/launcher/layout.h"
-#include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/own_mpi.h"
 #include "command/supervisor/restart/own_restart.h"
@@ -117,15 +116,6 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
 }
 
 /* ---------------------------------------------------------------- the actions */
-
-/* Returns whether libcairnmpi has caused the failure, and the job can be launched without it. */
-static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
-{
-    char text[400];
-    const bool has_load_error = cairn_evidence_load_error(evidence, text, sizeof text);
-
-    return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
-}
 
 int cairn_supervisor_sync_output(supervisor *s, int exit_status)
 {
@@ -293,8 +283,6 @@ static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cair
         }
         return 0;
     }
-    case CAIRN_END_DROP_PRELOAD:
-        return drop_preload(s, evidence);
     case CAIRN_END_COUNT_COSTS:
         cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
         return 0;

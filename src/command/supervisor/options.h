@@ -20,14 +20,6 @@ typedef struct cairn_kill_order {
     bool is_percent;
 } cairn_kill_order;
 
-/* --mpi */
-typedef enum cairn_preload_mode {
-    CAIRN_PRELOAD_IF_NEEDED, /* not given: as AUTO if another option needs libcairnmpi, else as NO */
-    CAIRN_PRELOAD_AUTO,
-    CAIRN_PRELOAD_YES,
-    CAIRN_PRELOAD_NO
-} cairn_preload_mode;
-
 /* What a step's launcher was told about the streams. Index 0 is standard output, 1 standard error.
  * In labels and paths "%t" is the rank, "%3t" pads it, and "%%" is "%". */
 typedef struct cairn_stream_options {
@@ -45,7 +37,6 @@ typedef struct cairn_run_options {
     const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
     const char *const *resumed_job;      /* of saved processes: `job` with those arguments, or NULL */
     const char *resume_command;          /* the command line that resumes this run, for messages */
-    const char *hint;                    /* ends a message about a program that is not saved; or NULL */
     const char *program;                 /* its path, instead of a search for job[0] */
     cairn_invocation *invocation;        /* is completed, and stored in DIR */
     const char *dir;                     /* absolute, since ranks on other hosts start elsewhere */
@@ -53,7 +44,6 @@ typedef struct cairn_run_options {
     const char *view;                    /* the tool that precedes each rank of a moved run (restart/move.h) */
     uint32_t ranks;                      /* without spares */
     bool has_rank_per_core;              /* nothing has chosen their number */
-    cairn_preload_mode preload;
     cairn_run_kind kind;
 
     /* Job scripts and their steps. */

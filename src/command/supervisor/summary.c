@@ -3,7 +3,6 @@
 #include "command/client/run_account.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/display/price.h"
-#include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/file.h"
@@ -11,6 +10,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
+#include "foundation/os/file.h"
 #include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
@@ -403,7 +403,8 @@ void cairn_summary_failed(const cairn_run *run, const cairn_evidence *evidence, 
                    : report->exit_status < 0) {
         cairn_console_write_err(run->console, report->last_message, strlen(report->last_message));
     }
-    if (has_joined && cairn_preload_read_missing(run->options->dir, function, sizeof function)) {
+    (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LACKS, NULL);
+    if (has_joined && cairn_file_read_line(log, function, sizeof function)) {
         cairn_console_event(run->console, &event, "%s, since Cairn does not have %s; not restarted", failure, function);
     } else if (has_joined) {
         cairn_console_event(run->console, &event, "%s%s not restarted", failure,

@@ -116,10 +116,10 @@ static int examine(supervisor *s)
     }
     /* An unmodified program may compute for hours without an MPI call. */
     if (options->hang_timeout < 0) {
-        options->hang_timeout = s->program.is_preloaded || options->kind.saves_processes ? 0 : HANG_TIMEOUT_DEFAULT;
+        options->hang_timeout = options->kind.saves_processes ? 0 : HANG_TIMEOUT_DEFAULT;
     }
     /* Without Cairn it cannot survive a failure, and mpirun would leave the others waiting. */
-    if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED && !s->program.is_preloaded) {
+    if (s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
         options->survive = false;
     }
     if (!resumes_images) {

@@ -4,6 +4,8 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/rank/asleep.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 #include "rank/channel/link.h"
 #include "rank/membership/membership.h"
 #include "rank/runtime/messages/flow.h"
@@ -101,12 +103,26 @@ void back_wait_ends(void)
     cairn_exit_call(back.process);
 }
 
-void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+void back_report_missing(const char *name)
+{
+    const char *dir = cairn_config_text(CONFIG_DIR);
+    char path[CAIRN_PATH_BYTES];
+    FILE *file = NULL;
+
+    if (dir != NULL && cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) == CAIRN_OK) {
+        file = fopen(path, "we");
+    }
+    if (file != NULL) {
+        (void)fputs(name, file);
+        (void)fclose(file);
+    }
+}
+
+void back_init(int *argc, char ***argv, bool threads, const back_events *events)
 {
     static cairn_layer layer = {.started = setup_ended, .left = left, .go_back = go_back, .describe = describe_waits};
 
     libraries_load();
-    refuse_preloaded_job(caller);
     cairn_link_threads = threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED;
     sleepers = threads ? cairn_sleepers_begin() : NULL;
     const cairn_status status = cairn_init(&back.process, argc, argv);
@@ -118,7 +134,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
         exit(cairn_exit_code(status));
     }
     back.front = events;
-    back.may_restore = !is_preloaded();
+    back.may_restore = true;
     layer.restarted = events->restarted;
     layer.undone = events->rolled_back;
     layer.alone = events->exclusive;

@@ -11,7 +11,7 @@ typedef struct back_state {
     cairn_process *process;
     const back_events *front;
     double deadline;  /* of a whole wait, in seconds */
-    bool may_restore; /* the program knows Cairn, and has not called cairn_restore yet */
+    bool may_restore; /* the program has not called cairn_restore yet */
     bool is_serving;  /* in back_serve */
 } back_state;
 
@@ -32,13 +32,6 @@ static inline void require(cairn_status status, const char *what)
 /* Loads HDF5 and Cairn's other libraries once, or ends the process. It runs as a constructor, but
  * the constructor of another library may call MPI_Init earlier. */
 void libraries_load(void);
-
-/* ---------------------------------------------------------------- preloaded.c */
-
-/* Whether libcairnmpi was preloaded into a program that does not know Cairn, and so has no state. */
-bool is_preloaded(void);
-/* Ends the job if libcairnmpi is preloaded and `caller`, an address of code, is in a libcairn. */
-void refuse_preloaded_job(const void *caller);
 
 /* ---------------------------------------------------------------- setup.c */
 

@@ -223,10 +223,6 @@ static void begin_replay(void)
 
 void setup_begin(cairn_process *p)
 {
-    if (is_preloaded()) {
-        cairn_expect_no_restore(p);
-        return;
-    }
     if (!p->recover) {
         return;
     }

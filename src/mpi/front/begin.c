@@ -49,7 +49,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
         finding_error(CAIRN_EXIT_FAILURE, "MPI_Init", "called more than once", "", NULL);
     }
     fortran_redirect(); /* for what was loaded since the program began */
-    back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);
+    back_init(argc, argv, required == MPI_THREAD_MULTIPLE, &events);
     finding_begin();
     communicator_begin();
     message_begin();

@@ -71,7 +71,7 @@ static const char *cure_for(const char *name)
             return cures[i].cure;
         }
     }
-    return "If the program needs it, it can only run with its own MPI: cairn run --mpi=no, without --transparent";
+    return "If the program needs it, it can only run with its own MPI, as `cairn mpirun` tries";
 }
 
 void missing_function(const char *name)
@@ -80,7 +80,7 @@ void missing_function(const char *name)
     back_refuse("Cairn does not have the function %s. %s", name, cure_for(name));
 }
 
-/* `cairn run --mpi` tells by the section that a function is missing. */
+/* The supervisor tells by the section that a function is missing. */
 #define DEFINE(name)                                                                                                   \
     __attribute__((visibility("default"), section("cairn_missing"))) void name(void);                                  \
     void name(void)                                                                                                    \

@@ -71,8 +71,6 @@ void cairn_snapshots_undecided(cairn_process *p); /* CONTROL_UNDECIDED came */
 /* A job that never calls cairn_restore has no snapshots: said once, when the first one would have
  * been due. */
 void cairn_miss_restore(cairn_process *p);
-/* The program is unmodified, and `cairn run` has told the user: cairn_miss_restore stays silent. */
-void cairn_expect_no_restore(cairn_process *p);
 
 /* --- tentative.c, final.c: the snapshot of the job's last safe point --- */
 void cairn_tentative_told(cairn_process *p, const cairn_frame *frame); /* CONTROL_TENTATIVE, CONTROL_FAR_FROM_END */

@@ -55,11 +55,6 @@ void cairn_miss_restore(cairn_process *p)
     }
 }
 
-void cairn_expect_no_restore(cairn_process *p)
-{
-    p->checkpoint->restore_missed = true;
-}
-
 static refusal refusal_of(const cairn_process *p, uint64_t attempt)
 {
     return p->checkpoint->refused.attempt == attempt ? p->checkpoint->refused : (refusal){0};

@@ -91,8 +91,8 @@ static void *admit(const char *name)
         (void)dl_iterate_phdr(take_next_definition, &next);
     }
     if (next.function == NULL) {
-        (void)dprintf(STDERR_FILENO, "cairn: %s calls %s, but has loaded no MPI: run it with --mpi no\n",
-                      program_invocation_short_name, name);
+        (void)dprintf(STDERR_FILENO, "cairn: %s calls %s, but has loaded no MPI\n", program_invocation_short_name,
+                      name);
         _exit(CAIRN_EXIT_USAGE);
     }
     return next.function;

@@ -11,9 +11,8 @@
 static const back_events *front;
 static uint64_t run;
 
-void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+void back_init(int *argc, char ***argv, bool threads, const back_events *events)
 {
-    (void)caller;
     front = events;
     remote_attach();
     run = remote_port.header->run;

@@ -37,11 +37,11 @@ tracing_off_rows() {
 }
 
 traced_program_round() {
-    local run=("$cairn" run --quiet --dir "$dir" --interval off -n 2 --mpi=no)
-    [ "$1" = plain ] || run[-1]=--trace
-    sampled "${run[@]}" -- "$build/bin/mpi_atoms" 600
+    local run=("$cairn" run --quiet --dir "$dir" --interval off -n 2 --named-state) prefix=()
+    [ "$1" = plain ] || run+=(--trace) prefix=(env "LD_PRELOAD=$build/src/libcairnmpi.so")
+    sampled "${run[@]}" -- "${prefix[@]}" "$build/bin/mpi_atoms" 600
     rm -r "$dir"
-    sampled "${run[@]}" -- "$build/bin/mpi_solve" 200
+    sampled "${run[@]}" -- "${prefix[@]}" "$build/bin/mpi_solve" 200
 }
 
 # From the last event of a deadlocked job until `cairn run` reports it.

@@ -15,7 +15,8 @@ wake_ups_round() {
     fi
     [[ $1 != *window ]] || program+=(window)
     : >"$work/out"
-    timeout 600 "${hosts[@]}" "$cairn" run -n 4 --dir "$dir" --interval off "${options[@]}" -- "${program[@]}" \
+    timeout 600 "${hosts[@]}" "$cairn" run --named-state -n 4 --dir "$dir" --interval off "${options[@]}" \
+        -- "${program[@]}" \
         >"$work/out" 2>"$work/err" </dev/null &
     pid=$!
     while kill -0 "$pid" 2>/dev/null && [ "$(grep -c rests "$work/out")" -lt 4 ]; do

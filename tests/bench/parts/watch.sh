@@ -3,10 +3,10 @@
 
 # Runs the command in ${program[@]} on 2 ranks, with --watch mpi (cairn) or on Open MPI alone (plain).
 watched_round() {
-    local run=("$cairn" run --quiet --dir "$dir" -n 2 --mpi=no)
-    [ "$1" = plain ] || run[-1]=--watch=mpi
+    local run=("$cairn" run --quiet --dir "$dir" -n 2 --named-state) prefix=()
+    [ "$1" = plain ] || run+=(--watch=mpi) prefix=(env "LD_PRELOAD=$build/src/libcairnmpi.so")
     rm -f "$work/hpccoutf.txt"
-    timed env --chdir "$work" "${run[@]}" -- "${program[@]}"
+    timed env --chdir "$work" "${run[@]}" -- "${prefix[@]}" "${program[@]}"
     ! grep '^cairn: run: ' "$work/err" >&2 || exit 1
     loop_times
 }

@@ -8,7 +8,7 @@ new_run() {
 
 # launch OPTION... -- PROGRAM ARG...: as the ordinary user, in the background.
 launch() {
-    begin "${as_user[@]}" "$cairn" run --grace "$patience" --dir "$dir" "$@"
+    begin "${as_user[@]}" "$cairn" run --named-state --grace "$patience" --dir "$dir" "$@"
 }
 
 # launch_heat OPTION...: it lasts until let_go.
@@ -49,7 +49,6 @@ endings() {
     new_run "how ranks end"
     expect_end 0 'done in' -- "$tools/ring" 5
     expect_end 7 'rank 1 ended with exit status 7' -- "$tools/ring" 5 / exit
-    expect_end 7 'rank 1 ended with exit status 7' --mpi=yes -- "$tools/ring" 5 / exit
     expect_end 134 'rank 1 crashed \(signal 6' -- "$tools/ring" 5 / crash
     expect_end 3 'heat: ' -- heat --size 0
     # Hydra alone would leave rank 0 waiting in MPI_Init.
@@ -65,7 +64,7 @@ endings() {
 standard_input() {
     new_run "rank 0 reads more input than Hydra can pass on, in each launch"
     head -c 3000000 /dev/zero >"$room/input"
-    run bash -c 'exec "$@" <"$0"' "$room/input" "${as_user[@]}" "$cairn" run -n 2 --dir "$dir" -- sh -c '
+    run bash -c 'exec "$@" <"$0"' "$room/input" "${as_user[@]}" "$cairn" run --named-state -n 2 --dir "$dir" -- sh -c '
         bytes=$(wc -c)
         [ "$PMI_RANK$CAIRN_LAUNCH" != 00 ] || kill -KILL $$
         [ "$CAIRN_LAUNCH" = 0 ] || echo "$PMI_RANK $bytes"'
@@ -129,7 +128,7 @@ all_calls() {
     expect_text "$out" '^3 the profiling interface' "with --transparent"
     cp "$out" "$room/calls.out"
     fresh
-    launch -n 3 --mpi=yes -- env CALLS_NOT_ALONE=1 "$tools/calls"
+    launch -n 3 -- env "LD_PRELOAD=$(find "$prefix" -name libcairnmpi.so)" CALLS_NOT_ALONE=1 "$tools/calls"
     finish
     expect_code 0 "$what"
     diff "$room/calls.out" "$out" || fail "$what: the output differs"
@@ -151,7 +150,7 @@ transparent_is_killed() {
 
 job_script() {
     new_run "the step of a job script is relaunched"
-    begin_transparent --interval 0.2 -- mpirun -n 2 "$steps_of_open_mpi" "${steps[@]:1}"
+    begin_transparent --script --interval 0.2 -- mpirun -n 2 "$steps_of_open_mpi" "${steps[@]:1}"
     reach 3
     await "a snapshot of the step" compgen -G "$dir/steps/*/snapshots/*/snapshot.h5"
     must_kill "$(rank_pid "$(compgen -G "$dir/steps/*/status" | head -n 1)/.." 1)"

@@ -8,7 +8,6 @@ make_agent() {
 while [ "\${1#-}" != "\$1" ]; do shift; done
 shift # the host's name
 exec nsenter --net --uts --target ${host_of[stone]} -- unshare --mount sh -c "
-    [ ! -e '$room/bare' ] || mount -t tmpfs tmpfs '$build/src'
     \$*"
 AGENT
     chmod +x "$room/agent"
@@ -17,7 +16,7 @@ AGENT
 
 on_hosts() {
     PRTE_MCA_plm_ssh_agent=$room/agent run nsenter --net --uts --target "${host_of[head]}" -- \
-        "$cairn" run --hostfile "$room/hostfile" "$@"
+        "$cairn" run --named-state --hostfile "$room/hostfile" "$@"
     expect_no_text "$err" "$noise" "across hosts: $*"
 }
 
@@ -45,14 +44,5 @@ across_hosts() {
     expect_text "$err" 'rank 1 recovered in place' "two hosts, killed"
     expect_text "$err" 'done in .* 0 restarts' "two hosts, killed"
     cmp -s "$out" "$room/heat.txt" || fail "two hosts, killed: another answer than that of heat_killed"
-    echo "- two hosts: a program that nobody changed; the other one lacks libcairnmpi"
-    for host in whole bare; do
-        touch "$room/$host"
-        on_hosts -n 2 --mpi=auto --mpirun-args "--map-by node" --dir "$room/$host-host" -- "$room/ring" 20
-        expect_code 0 "two hosts, a program that nobody changed, $host"
-        expect_text "$out" ' 2 processes: 400$' "two hosts, a program that nobody changed, $host"
-        expect_text "$room/$host-host/log/mpirun.log" 'LD_PRELOAD=.*/libcairnmpi' "two hosts, a program that nobody changed, $host"
-    done
-    expect_text "$err" 'restarting without libcairnmpi$' "a host lacks libcairnmpi"
     end_hosts
 }

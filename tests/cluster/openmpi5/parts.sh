@@ -5,8 +5,8 @@
 noise='prterun|mpirun:|PMIX|PRTE|MPI_ABORT|errno|^-----|^\[|reachable pairing|^ *$'
 
 quiet_run() {
-    run "$cairn" run "$@"
-    expect_no_text "$err" "$noise" "cairn run $*"
+    run "$cairn" run --named-state "$@"
+    expect_no_text "$err" "$noise" "cairn run --named-state $*"
 }
 
 heat_killed() {
@@ -30,7 +30,7 @@ heat_killed() {
 stopped() {
     local heat=("$jobs/heat" --size 240 --steps 700 --work 2000)
     echo "- heat: stopped by SIGTERM, and on with 3 processes"
-    begin_slowly 2000 "$cairn" run -n 4 --interval off --dir "$room/heat" -- "${heat[@]}"
+    begin_slowly 2000 "$cairn" run --named-state -n 4 --interval off --dir "$room/heat" -- "${heat[@]}"
     until_true 20 rank_shows "$room/heat" 3 'phase running.* done [1-9]' || fail "stop: heat never ran"
     kill -TERM "$pid"
     finish
@@ -99,7 +99,7 @@ over_the_layer() {
         fail "libcairnmpi: its programs cannot be compiled"
         return
     fi
-    layer --trace -- "$room/ring" 20
+    layer --trace -- "${on_libcairnmpi[@]}" "$room/ring" 20
     expect_text "$out" ' 3 processes: 630$' "a program that nobody changed"
     run "$cairn" trace check "$room/layer"
     expect_code 0 "a program that nobody changed: its trace"

@@ -35,7 +35,7 @@ launch() {
     run "$cairn" run --dir dir --start-over "${@:3}"
     expect_code "$1" "$what"
 }
-launch 0 "a script overwrites ASAN_OPTIONS" -n 1 --mpi=yes -- sh -c 'ASAN_OPTIONS=detect_leaks=0 ./plain'
+launch 0 "a script overwrites ASAN_OPTIONS" -n 1 -- sh -c 'ASAN_OPTIONS=detect_leaks=0 ./plain'
 launch 0 "the program has default options" -n 1 --trace -- ./defaults
 run "$cairn" trace check dir
 expect_code 0 "$what: the trace"

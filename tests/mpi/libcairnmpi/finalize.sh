@@ -47,7 +47,7 @@ for back in "${backs[@]}"; do
     expect_code 0 "$back: MPI_Finalize in an exit handler"
 done
 
-for way in "-- ./plain" "-- ./linked" "--spares 1 -- ./plain" "--spares 1 -- ./linked"; do
+for way in "--named-state -- ./plain" "-- ./linked" "--spares 1 -- ./plain" "--spares 1 -- ./linked"; do
     read -ra arguments <<<"$way"
     for ranks in all one; do
         what="$way: $ranks without MPI_Finalize"

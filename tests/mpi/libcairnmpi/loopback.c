@@ -23,11 +23,10 @@ static uint64_t sent;
 
 /* ---------------------------------------------------------------- the job */
 
-void back_init(int *argc, char ***argv, bool threads, const void *caller, const back_events *events)
+void back_init(int *argc, char ***argv, bool threads, const back_events *events)
 {
     int provided;
 
-    (void)caller;
     front = events;
     if (PMPI_Init_thread(argc, argv, threads ? MPI_THREAD_MULTIPLE : MPI_THREAD_SERIALIZED, &provided) != MPI_SUCCESS) {
         back_abort(CAIRN_EXIT_FAILURE, "Open MPI does not start");

@@ -61,7 +61,7 @@ over() {
     job=(sh -c 'exec "$1" "$2/runtests.py" --no-builddir --include "^$3\$" >"$4/$OMPI_COMM_WORLD_RANK" 2>&1'
         sh "$python" "$tests" "$2" "$room/$how")
     if [ "$how" = alone ]; then
-        run "$cairn" run --quiet --mpi=no --restarts 0 --dir "$dir" -n "$3" -- "${job[@]}"
+        run "$cairn" run --quiet --named-state --restarts 0 --dir "$dir" -n "$3" -- "${job[@]}"
     else
         run_on_back "$3" --restarts 0 -- "${job[@]}"
     fi

@@ -63,7 +63,8 @@ compile main.o "$library" "$room/libuser.so" "-Wl,-rpath,$build/src" -o linked
 # check WHAT ARGUMENTS: the program has its own libraries, and Cairn's write a trace.
 check() {
     echo "- $1"
-    run "$cairn" run --dir dir --start-over --restarts 0 -n 1 --trace --mpi=yes "${@:2}"
+    run "$cairn" run --dir dir --start-over --restarts 0 -n 1 --trace --named-state -- \
+        env "LD_PRELOAD=${LD_PRELOAD:+$LD_PRELOAD:}$library" "${@:3}"
     expect_code 0 "$1"
     expect_text "$out" '^own libraries$' "$1"
     run "$cairn" trace check dir

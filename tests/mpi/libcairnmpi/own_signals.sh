@@ -11,7 +11,7 @@ export CAIRN_TERM=$patience # as in a Slurm allocation: SIGTERM to a rank is a r
 # start WHEN END [OPTION...]
 start() {
     rm -rf "$dir" "$room"/{hold,go}
-    begin "$cairn" run --dir "$dir" -n 2 --interval off "${@:3}" -- "$program" "$1" "$2" "$room"
+    begin "$cairn" run --named-state --dir "$dir" -n 2 --interval off "${@:3}" -- "$program" "$1" "$2" "$room"
     until_true 30 has_lines "$err" '^(computing|waiting)$' 2 || give_up "$what: it does not run"
 }
 
@@ -81,7 +81,7 @@ for end in finalize exit complete; do
     [ $end = finalize ] || continue
     expect_text "$err" 'had not reported all its work done' "$what"
     touch "$room/go"
-    run "$cairn" run --dir "$dir" -n 2 -- "$program" after $end "$room"
+    run "$cairn" run --named-state --dir "$dir" -n 2 -- "$program" after $end "$room"
     expect_code 0 "$what: resumed"
     expect_text "$err" 'restarted from snapshot' "$what: resumed"
 done

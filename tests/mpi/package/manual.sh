@@ -150,7 +150,7 @@ link_python() {
 
 # As `cairn scale` counts them.
 has_two_cores() {
-    run "$cairn" run --quiet -n 1 --costs --dir "$room/cores" -- true
+    run "$cairn" run --named-state --quiet -n 1 --costs --dir "$room/cores" -- true
     ! grep -q '"cores":1[,}]' "$room/cores/costs.json"
 }
 

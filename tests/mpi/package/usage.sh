@@ -53,13 +53,13 @@ expect_code 3 "a job's option that does not exist"
 expect_text "$err" '--sede: unknown option; did you mean --seed\?' "a job's option that does not exist"
 left=$(find "$room" -mindepth 1 -maxdepth 1 ! -name tmp ! -name out ! -name err)
 says 2 "--kill ,,: must be RANK@SECONDS" run --kill ,, -- true
-says 2 "--hostfile /tmp: is a directory" run --hostfile /tmp -- true
+says 2 "--hostfile /tmp: is a directory" run --hostfile /tmp -n 1 -- true
 says 2 "--ttl 0: must be a number from 0.1" kv lock name --ttl 0
 says 2 'table must be followed by create' kv table
 says 2 'check-merge needs a COMMAND' kv table check-merge '' plain
-says 2 '--trace-size is for --trace' run --trace-size 3 -- true
-says 2 '--srun-args is for --launcher srun' run --srun-args -v -- true
-says 2 '--mpirun-args is for --launcher mpirun' run --launcher srun --mpirun-args -v -- true
+says 2 '--trace-size is for --trace' run --trace-size 3 -n 1 -- true
+says 2 '--srun-args is for --launcher srun' run --srun-args -v -n 1 -- true
+says 2 '--mpirun-args is for --launcher mpirun' run --launcher srun --mpirun-args -v -n 1 -- true
 says 2 'prune: --keep is for a DIR, not for --local' prune --local "$room" --keep 1
 says 2 'prune: --quick is for a DIR, not for --local' prune --quick --local "$room"
 [ -z "$left" ] || fail "wrong usage left $left"
@@ -70,7 +70,7 @@ head -n 24 "$out" >"$room/screen"
 expect_text "$room/screen" '^Example: cairn run ' "the first screen"
 expect_text "$room/screen" '^Starting and resuming:' "the first screen"
 first=$(sed -nE 's/^ {2,6}(-[a-z], )?(--[a-z-]+).*/\2/p' "$room/screen" | head -n 6 | xargs)
-[ "$first" = '--processes --transparent --interval --dir --spares --help' ] || fail "the first screen has $first"
+[ "$first" = '--processes --named-state --interval --dir --spares --help' ] || fail "the first screen has $first"
 variables=$(grep -oE 'CAIRN_[A-Z_]+' "$out" | xargs)
 [ "$variables" = 'CAIRN_LOG CAIRN_LIVENESS_PORTS CAIRN_LIVENESS_INTERFACE CAIRN_LOST_AFTER CAIRN_ELECTION' ] ||
     fail "cairn run --help names $variables"
@@ -117,9 +117,9 @@ says 2 './plain: is empty' run -n 1 -- ./plain
 echo 'echo a script of a shell' >plain
 says 2 './plain: is a text file without a first line' run -n 1 -- ./plain
 printf '#!/bin/sh\r\necho\r\n' >plain
-says 2 './plain: has Windows line endings' run -- ./plain
+says 2 './plain: has Windows line endings' run -n 1 -- ./plain
 printf '#! /nowhere/sh -e\necho\n' >plain
-says 2 './plain: the interpreter in its #! line does not exist' run -- ./plain
+says 2 './plain: the interpreter in its #! line does not exist' run -n 1 -- ./plain
 printf '#!/bin/sh\nprintf "no \\000 end"\n' >plain
 run "$cairn" run --dir "$room/dir" -n 1 -- ./plain
 printf 'no \000 end' | cmp -s - "$out" || show=$out fail "binary output without a newline is changed"
@@ -135,10 +135,10 @@ expect_text "$out" 'my own heat' "one in PATH goes first"
 run env -C own "$cairn" run -n 1 -- heat
 expect_text "$out" 'my own heat' "then one in the working directory"
 cp "$cairn" installed/bin/cairn && cp own/heat installed/libexec/cairn/heat
-run installed/bin/cairn run -n 1 -- heat
+run installed/bin/cairn run --named-state -n 1 -- heat
 expect_text "$out" 'my own heat' "an installed job"
 echo "- a kill that nobody obeys"
-run "$cairn" run --dir "$room/theirs" -n 1 --kill 0@1 -- true
+run "$cairn" run --named-state --dir "$room/theirs" -n 1 --kill 0@1 -- true
 expect_code 0 "a program without Cairn"
 expect_text "$err" '--kill did nothing, since true does not use Cairn' "a program without Cairn"
 report

@@ -11,7 +11,7 @@ job=("$jobs/heat" --size 10 --steps 1)
 what="the last rank is killed before it has joined"
 echo "- $what"
 # shellcheck disable=SC2016 # the shell of each rank expands it
-run "$cairn" run --quiet -n 1 --spares 1 --dir "$room/dir" -- sh -c \
+run "$cairn" run --named-state --quiet -n 1 --spares 1 --dir "$room/dir" -- sh -c \
     '[ "$CAIRN_LAUNCH $OMPI_COMM_WORLD_RANK" != "0 $((CAIRN_RANKS - 1))" ] || kill -KILL $$; exec "$@"' sh "${job[@]}"
 expect_code 0 "$what"
 expect_text "$err" 'rank [12] ended before it had joined; restart 1 ' "$what"

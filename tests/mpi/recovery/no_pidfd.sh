@@ -31,7 +31,7 @@ echo "is up" >&2
 wait
 PLAIN
 chmod +x "$room/plain"
-LD_PRELOAD=$old_kernel begin "$cairn" run --dir "$room/dir" -n 1 -- "$room/plain" "$room/child"
+LD_PRELOAD=$old_kernel begin "$cairn" run --named-state --dir "$room/dir" -n 1 -- "$room/plain" "$room/child"
 until_true 30 grep -q '^is up$' "$err" || give_up "no second launch"
 child=$(cat "$room/child")
 is_dead "$child" || { fail "a process of the failed launch lives on" && kill "$child"; }

@@ -54,7 +54,7 @@ for text in '"topic": "memory"' '"topic": "space"' '"type": '; do
 done
 
 what="cairn run warns of a small memory limit"
-run env SLURM_MEM_PER_NODE=100 "$cairn" run --quiet -n 1 --dir "$room/other" -- true
+run env SLURM_MEM_PER_NODE=100 "$cairn" run --named-state --quiet -n 1 --dir "$room/other" -- true
 expect_code 0 "$what"
 expect_text "$err" "warning: check of the memory: 100.0 MiB \(Slurm's limit\).*; cure: .*--mem" "$what"
 expect_text "$room/other/log/site.json" '"verdict": "weaker"' "$what"

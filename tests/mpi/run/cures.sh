@@ -8,7 +8,7 @@ in_memory=yes
 cd "$room" || exit 1
 dir="my run"
 heat=("$jobs/heat" --size 20 --steps 300 --work 100)
-named=("$cairn" run -n 1 --dir "$dir")
+named=("$cairn" run --named-state -n 1 --dir "$dir")
 until_go=(sh -c 'echo waits; until [ -e go ]; do sleep 0.1; done; echo done')
 
 # refused STATUS COMMAND...: keeps the message for `follow`.
@@ -103,7 +103,7 @@ transparent() {
     rm -rf stopped && cp -a "$dir" stopped
 
     stopped "another mode"
-    refused 2 "$cairn" run -n 1 --dir "$dir" -- "${until_go[@]}"
+    refused 2 "$cairn" run --named-state -n 1 --dir "$dir" -- "${until_go[@]}"
     follow 'started with (--transparent -n 1)' "$cairn" run --dir "$dir" -- "${until_go[@]}"
     expect_text "$err" 'restarted from snapshot' "$what"
 

@@ -38,7 +38,7 @@ for path in run.json lock stop workdir session floor costs.json run.json.tmp log
     what=$path
     fresh && put "$path"
     before=$(listing)
-    user "$cairn" run --dir . --start-over -n 1 -- true
+    user "$cairn" run --named-state --dir . --start-over -n 1 -- true
     expect_code 2 "$what"
     expect_text "$err" "/${path%%/*}[^ ]* is not Cairn's.* --dir of its own" "$what"
     user env JOB=1 "$cairn" sbatch --cairn-dir=. --wrap true
@@ -49,7 +49,7 @@ done
 
 what="a link in place of a file"
 fresh && put notes && ln -s notes "$work/last-number"
-user "$cairn" run --dir . -n 1 -- true
+user "$cairn" run --named-state --dir . -n 1 -- true
 expect_code 2 "$what"
 
 what="an array's directory"

@@ -80,7 +80,7 @@ at_once() {
 what="at once, with different arguments"
 echo "- $what"
 fresh
-at_once "${as_user[@]}" SLURM_ARRAY_TASK_ID=@@ "$cairn" run -n 1 -- echo @@
+at_once "${as_user[@]}" SLURM_ARRAY_TASK_ID=@@ "$cairn" run --named-state -n 1 -- echo @@
 [ "$(sort -u "$work"/cairn-echo*/array-task | wc -l)" -eq 4 ] || fail "$what: $(ls "$work")"
 
 what="cairn sbatch, whose tasks make the directories themselves"

@@ -85,6 +85,7 @@ expect_code 0 "its own MPI beside spares"
 expect_text "$err" 'MPI_COMM_WORLD includes the spares \(2\)' "its own MPI beside spares"
 
 echo "- cairn run inherits an ignored SIGCHLD"
-run bash -c 'trap "" CHLD; exec "$@"' bash "$cairn" run --start-over -n 1 --dir "$room/dir" -- sh -c 'exit 7'
+run bash -c 'trap "" CHLD; exec "$@"' bash "$cairn" run --named-state --start-over -n 1 --dir "$room/dir" \
+    -- sh -c 'exit 7'
 expect_code 7 "an ignored SIGCHLD"
 report

@@ -138,7 +138,8 @@ replace_acceptor() {
     trap 'kill -KILL $frozen ${pid-} 2>/dev/null' EXIT
     mkdir "$room/acceptor"
     # shellcheck disable=SC2016 # for that shell
-    LINGER_TIMES=200 begin_lasting 100 "$cairn" run -n 3 --spares 1 --dir "$dir" --interval 0.5 -- bash -c '
+    LINGER_TIMES=200 begin_lasting 100 "$cairn" run --named-state -n 3 --spares 1 --dir "$dir" --interval 0.5 \
+        -- bash -c '
         export CLUSTER_BOOT_ID=$0/host-$OMPI_COMM_WORLD_RANK && echo "$CLUSTER_BOOT_ID" >"$CLUSTER_BOOT_ID"
         LD_PRELOAD=$1:$LD_PRELOAD exec "${@:2}"' "$room/acceptor" "$tools/preload_cluster.so" \
         "$jobs/heat" --size 16 --steps 5000 --work 100

@@ -18,7 +18,6 @@ hidden=
 export hidden
 exec unshare --uts --mount bash -c 'hostname "$0"; mount -t tmpfs tmpfs /dev/shm
     [ ! -d "$hidden" ] || mount -t tmpfs tmpfs "$hidden"
-    [ ! -f "$hidden" ] || mount --bind /dev/null "$hidden"
     exec bash -c "$*"' "$host" "$@"
 AGENT
 chmod +x "$room/agent"
@@ -99,7 +98,7 @@ layer() {
     run "$cairn" run --dir "$dir" --start-over --hostfile "$room/hosts" -n 4 --interval 0.05 "${@:2}"
     expect_code 0 "$what"
 }
-layer "a program that nobody changed" --trace -- "$tools/plain_ring" 20
+layer "a program that nobody changed" --named-state --trace -- "${on_libcairnmpi[@]}" "$tools/plain_ring" 20
 expect_text "$out" ' 4 processes: 880$' "$what"
 run "$cairn" trace check "$dir"
 expect_code 0 "$what: its trace"
@@ -111,31 +110,11 @@ expect_text "$out" '^4 processes: the right answer$' "$what"
 expect_text "$err" 'rank 3 recovered in place' "$what"
 rm -rf "$dir"
 
-what="a host without the library"
-echo "- $what"
-printf 'cairn slots=2\nbare slots=2\n' >"$room/two"
-ring=("$cairn" run --mpi=auto --dir "$dir" --start-over --hostfile "$room/two" -n 4 -- "$tools/plain_ring" 20)
-echo "$build/src" >"$room/hidden"
-run "${ring[@]}"
-expect_code 0 "$what"
-expect_text "$out" ' 4 processes: 880$' "$what"
-expect_text "$err" \
-    'some host cannot start plain_ring with .*/libcairnmpi\.so\.0 \(.*\); restarting without libcairnmpi$' "$what"
-expect_no_text "$err" 'ld\.so|; restart ' "$what"
-run "${ring[@]:0:2}" --trace "${ring[@]:2}"
-expect_code 2 "$what, --trace"
-expect_text "$err" 'libcairnmpi\.so\.0 \(cannot open shared object file\); not restarted' "$what, --trace"
-what="a host without a library that it needs"
-echo "- $what"
-ldd "$cairn" | sed -n 's/.*libhdf5.* => \([^ ]*\) .*/\1/p' >"$room/hidden"
-run "${ring[@]}"
-expect_code 0 "$what"
-expect_text "$out" ' 4 processes: 880$' "$what"
-expect_text "$err" 'libhdf5.*\); restarting without libcairnmpi$' "$what"
 what="a host without DIR"
+printf 'cairn slots=2\nbare slots=2\n' >"$room/two"
 echo "- $what"
 echo "$dir" >"$room/hidden"
-run "${ring[@]}"
+run "$cairn" run --named-state --dir "$dir" --start-over --hostfile "$room/two" -n 4 -- "$tools/plain_ring" 20
 expect_code 0 "$what"
 expect_text "$out" ' 4 processes: 880$' "$what"
 rm -rf "$dir"

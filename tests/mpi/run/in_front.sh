@@ -152,14 +152,12 @@ EOF
 fails_and_resumes 2 mpirun -n 2 sh a.sh
 fails_and_resumes 1 ./a.sh
 
-what="what cairn run cannot save"
-echo "- $what is told this form, whose -n starts ranks"
+what="Cairn's -n"
+echo "- $what starts ranks"
 cp "$tools/plain_ring" "$work/ring"
-typed run -n 2 -- ./ring 1
-line=$(advice 'leave out `run`: ' "$err")
-[ "$line" = "cairn -n 2 ./ring 1" ] || fail "$what: the advice is '$line'"
+typed run -n 2 --dir behind-run -- ./ring 1
 cp "$out" "$room/expected"
-run "${as_user[@]}" sh -c "$line"
+typed -n 2 ./ring 1
 expect_code 0 "$what"
 cmp -s "$out" "$room/expected" || fail "$what: another answer"
 expect_text "$work/cairn-ring/run.json" '"transparent": ?2' "$what"

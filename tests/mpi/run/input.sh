@@ -59,12 +59,12 @@ printf '%s\n' one two three >input
 each=(bash -c 'while read -r line; do echo "$line: $("$@" | tr "\n" " ")"; done' bash)
 for script in "$file" "$pipe"; do
     echo "- a script that starts a job for each line of a list: $script"
-    fed "$script" "${each[@]}" "$cairn" run --quiet -n 1 --dir "$room/dir" -- cat
+    fed "$script" "${each[@]}" "$cairn" run --named-state --quiet -n 1 --dir "$room/dir" -- cat
     printf '%s\n' 'one: two three ' 'two: three ' 'three: ' | cmp -s - "$out" || show=$out fail "a list: another output"
 done
 
 echo "- standard input is closed"
-fed 'exec "$@" <&-' "$cairn" run --quiet -n 1 --dir "$room/dir" -- cat
+fed 'exec "$@" <&-' "$cairn" run --named-state --quiet -n 1 --dir "$room/dir" -- cat
 expect_code 0 "closed input"
 [ ! -s "$out" ] || show=$out fail "closed input: something was read"
 
@@ -73,7 +73,7 @@ mkfifo fifo
 open='exec <>fifo; cat "$0" >&0; "$@" && read -r line && echo "left: $line"'
 what="a pipe that stays open is read, but not consumed"
 echo "- $what"
-fed "$open" "$cairn" run --quiet -n 1 --dir "$room/dir" -- head -n 2
+fed "$open" "$cairn" run --named-state --quiet -n 1 --dir "$room/dir" -- head -n 2
 expect_code 0 "$what"
 [ "$(xargs <"$out")" = "one two left: one" ] || show=$out fail "$what: another output"
 rm -rf dir
@@ -83,7 +83,8 @@ expect_text "$err" "$in_place" "$what"
 
 what="an endless writer, and a job that does not read"
 echo "- $what"
-fed 'seq inf | { "$@" && read -r line && echo "left: $line"; }' "$cairn" run --quiet -n 1 --dir "$room/dir" -- sleep 0.5
+fed 'seq inf | { "$@" && read -r line && echo "left: $line"; }' "$cairn" run --named-state --quiet -n 1 \
+    --dir "$room/dir" -- sleep 0.5
 expect_text "$out" '^left: 1$' "$what"
 [ "$(stat -c %s dir/standard-input/*/stdin)" -le $((1 << 20)) ] || fail "$what: more than a pipe was copied"
 

@@ -26,7 +26,7 @@ for hosts in ${HOSTS:-64 65 129}; do
     echo "- the last of $hosts hosts is lost"
     fresh
     seq -f 'node%g slots=1' "$hosts" >"$room/hosts"
-    run "${as_user[@]}" "$cairn" run --dir "$dir" --hostfile "$room/hosts" -n "$hosts" "$room/rank"
+    run "${as_user[@]}" "$cairn" run --named-state --dir "$dir" --hostfile "$room/hosts" -n "$hosts" "$room/rank"
     expect_code 0 "$hosts hosts"
     what="$hosts hosts" expect_count "$out" '^on node' "$hosts"
     expect_no_text "$out" "^on node$hosts\$" "the relaunch on $hosts hosts"

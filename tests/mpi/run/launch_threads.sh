@@ -10,7 +10,7 @@ as_user=(env -C "$work" "TEST_OWNER=$room" "LD_PRELOAD=$tools/preload_slow_fork.
 launch_both() {
     for ranks in 31 32; do
         fresh
-        run "${as_user[@]}" "$cairn" run --dir "$dir" "${@:2}" -n "$ranks" true
+        run "${as_user[@]}" "$cairn" run --named-state --dir "$dir" "${@:2}" -n "$ranks" true
         expect_code 0 "$ranks ranks $1"
     done
     fresh

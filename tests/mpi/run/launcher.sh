@@ -11,7 +11,7 @@ if [[ $own =~ [,-] ]]; then
     cores=(sh -c 'echo "$OMPI_COMM_WORLD_RANK $(grep Cpus_allowed_list /proc/self/status)"')
     run mpirun --allow-run-as-root --oversubscribe -n 2 "${cores[@]}"
     sort "$out" >"$room/plain"
-    run "$cairn" run --dir "$room/dir" -n 2 -- "${cores[@]}"
+    run "$cairn" run --named-state --dir "$room/dir" -n 2 -- "${cores[@]}"
     sort "$out" | cmp -s - "$room/plain" || show=$out fail "cores: mpirun gives $(cat "$room/plain")"
 else
     echo "SKIPPED: one core tells nothing of binding"
@@ -43,7 +43,7 @@ export PATH=$room/fake:$PATH
 
 # binds POLICY ARGUMENT...: what mpirun is told last, on three hosts with four slots. "": nothing.
 binds() {
-    run "$cairn" run --dir "$room/dir" --start-over --hostfile "$room/hosts" "${@:2}"
+    run "$cairn" run --named-state --dir "$room/dir" --start-over --hostfile "$room/hosts" "${@:2}"
     [ -s "$out" ] || fail "${*:2}: no launch"
     [ "$(sed -n 's/.*--bind-to \([a-z]*\).*/\1/p' "$out")" = "$1" ] || show=$out fail "${*:2}: the binding is not '$1'"
 }
@@ -64,25 +64,20 @@ binds '' -n 2 --mpirun-args '--map-by slot:PE=2' -- heat
 OMPI_MCA_hwloc_base_binding_policy=socket binds '' -n 2 --spares 1 -- true
 
 echo "- a program without MPI is not started on each core in silence"
-HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1 run "$cairn" run --quiet --mpi=no --dir "$room/serial" -- true
+HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1 run "$cairn" run --named-state --quiet \
+    --dir "$room/serial" -- true
 [[ ! $own =~ 0[,-] ]] || expect_text "$err" 'nothing shows that true uses MPI.* started 2 times' "no -n"
-run "$cairn" run --dir "$room/serial" -n 2 -- true
+run "$cairn" run --named-state --dir "$room/serial" -n 2 -- true
 expect_no_text "$err" 'nothing shows' "-n"
 
-echo "- --watch preloads libcairnmpi into Python"
-printf '#!/usr/bin/env python3\n' >"$room/x.py" && chmod +x "$room/x.py" && cp /bin/true "$room/fake/python3"
-for job in "python3 $room/x.py" "$room/x.py"; do
-    read -ra words <<<"$job"
-    run "$cairn" run --dir "$room/watch" --watch mpi -n 2 -- "${words[@]}"
-    show=$out expect_text "$out" 'LD_PRELOAD=[^ ]*/libcairnmpi' "$job"
-done
-run "$cairn" run --dir "$room/watch" --watch mpi -n 2 -- sh -c true
-expect_text "$err" 'warning: --watch has seen no rank.*--mpi=yes' "a shell script"
+echo "- --watch without ranks"
+run "$cairn" run --named-state --dir "$room/watch" --watch mpi -n 2 -- sh -c true
+expect_text "$err" 'warning: --watch has seen no rank.*leave out --named-state' "a shell script"
 
 echo "- words for mpirun, in quotes or not"
 # passes ARGS WORDS...: --mpirun-args ARGS gives mpirun these words.
 passes() {
-    run env WORDS=1 "$cairn" run --dir "$room/dir" -n 1 --mpirun-args "$1" -- true
+    run env WORDS=1 "$cairn" run --named-state --dir "$room/dir" -n 1 --mpirun-args "$1" -- true
     expect_code 0 "$1"
     printf '<%s>\n' "${@:2}" | cmp -s - <(grep -A $(($# - 2)) -Fx "<$2>" "$out") || show=$out fail "$1: other words"
 }
@@ -90,15 +85,15 @@ passes "--mine 'A=a b' -x B=\"it's\"" --mine 'A=a b' -x "B=it's"
 passes "--mine  A=it's B=c:\\\\d" --mine "A=it's" 'B=c:\\d'
 
 echo "- srun"
-run "$cairn" run --launcher srun --spares 1 --dir "$room/dir" -- true
+run "$cairn" run --named-state --launcher srun --spares 1 --dir "$room/dir" -- true
 expect_code 2 "srun and --spares"
 expect_text "$err" '--spares needs --launcher mpirun' "srun and --spares"
 export SLURM_JOB_ID=7 SLURM_JOB_NODELIST=a SLURM_CPUS_PER_TASK=3
-run "$cairn" run --dir "$room/dir" -n 2 -- true
+run "$cairn" run --named-state --dir "$room/dir" -n 2 -- true
 show=$out expect_text "$out" '--bind-to none' "mpirun with several cores for each task"
-run "$cairn" run --launcher srun --dir "$room/dir" -n 1 -- true
+run "$cairn" run --named-state --launcher srun --dir "$room/dir" -n 1 -- true
 expect_text "$out" '^cpus per task: 3; ' "SLURM_CPUS_PER_TASK"
-SRUN_CPUS_PER_TASK=5 run "$cairn" run --launcher srun --dir "$room/dir" -n 1 -- true
+SRUN_CPUS_PER_TASK=5 run "$cairn" run --named-state --launcher srun --dir "$room/dir" -n 1 -- true
 expect_text "$out" '^cpus per task: 5; ' "SRUN_CPUS_PER_TASK"
 unset "${!SLURM_@}"
 
@@ -115,7 +110,7 @@ fi
 warned() {
     local folder=$1
     shift
-    run "$@" "$cairn" run --dir "$user_dir" --interval local=5 --local "$folder" -n 1 -- true
+    run "$@" "$cairn" run --named-state --dir "$user_dir" --interval local=5 --local "$folder" -n 1 -- true
     expect_code 0 "--local $folder"
     grep -q 'systemd removes your files there, snapshots included, when you log out' "$err"
 }

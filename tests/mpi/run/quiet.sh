@@ -13,7 +13,7 @@ declare -A pids
 
 # begin_traced NAME OPTION...: the runs are watched side by side, since each has to come of age.
 begin_traced() {
-    "$top/tests/operations" record "$room/$1.trace" "$cairn" run --quiet --dir "$base/$1" --interval off \
+    "$top/tests/operations" record "$room/$1.trace" "$cairn" run --named-state --quiet --dir "$base/$1" --interval off \
         --restarts 0 --grace "$patience" "${@:2}" >"$room/$1.log" 2>&1 <"${input:-/dev/null}" &
     pids[$1]=$!
     started+=("$!")

@@ -51,7 +51,7 @@ with_input() {
 what="options, variables, directory and input come back"
 echo first >input
 with_input input env PATH="$room/tools:$PATH" OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m CAIRN_TOKEN=secret KEY=secret \
-    "$cairn" run -np 3 --interval 1h30m --keep 5 --trace --kill 1@1h --start-over -- solver 'a b' $'\xff'
+    "$cairn" run --named-state -np 3 --interval 1h30m --keep 5 --trace --kill 1@1h --start-over -- solver 'a b' $'\xff'
 launches 'CAIRN_KILL=0:1@3[56].*' CAIRN_INTERVAL=1h30m CAIRN_LOST_AFTER=2m
 id=$(grep '^CAIRN_RUN=' "$out")
 expect_no_text "$dir/invocation.json" secret "$what"
@@ -60,7 +60,7 @@ run env -C / "$cairn" resume "$dir"
 launches "launch .*-n 3 .* solver a b ." "in $work" 'input first' "$id" CAIRN_INTERVAL=1h30m CAIRN_KEEP=5 \
     CAIRN_TRACE=1 OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m "PATH=.*:$room/tools"
 lacks CAIRN_KILL=
-expect_text "$err" "OMP_NUM_THREADS=3 .*cairn run --processes 3 --interval 1h30m .* -- solver 'a b'" "$what"
+expect_text "$err" "OMP_NUM_THREADS=3 .*cairn run --named-state -n 3 --interval 1h30m .* -- solver 'a b'" "$what"
 
 what="given options override, and are remembered"
 run env OMP_NUM_THREADS=2 "$cairn" resume -n 2 --interval shared=10m,local=1m --local /tmp --without trace \
@@ -118,7 +118,7 @@ dir=$work/slurm
 first=(env SLURM_JOB_ID=7 'SLURM_JOB_NODELIST=a[1-2]' 'SLURM_TASKS_PER_NODE=3(x2)' SLURM_CPUS_PER_TASK=4)
 second=(env SLURM_JOB_ID=8 SLURM_JOB_NODELIST=b SLURM_TASKS_PER_NODE=5)
 printf 'a1 slots=3\na2 slots=3\n' >hosts
-run "${first[@]}" OMP_NUM_THREADS=4 "$cairn" run --dir "$dir" -n 6 --hostfile hosts -- true
+run "${first[@]}" OMP_NUM_THREADS=4 "$cairn" run --named-state --dir "$dir" -n 6 --hostfile hosts -- true
 run "${first[@]}" "$cairn" resume "$dir"
 launches "launch .*-n 6 --hostfile $work/hosts .*" OMP_NUM_THREADS=4
 refuses 2 'and this is none.* sbatch --ntasks=6 .*resume.sbatch /' "$cairn" resume "$dir"
@@ -149,7 +149,7 @@ refuses 66 'newer Cairn' "$cairn" resume
 
 what="only run.json, as from an earlier release"
 dir=$work/old
-run "$cairn" run --dir "$dir" -n 1 -- true x
+run "$cairn" run --named-state --dir "$dir" -n 1 -- true x
 rm "$dir/invocation.json"
 chmod 666 "$dir/run.json"
 refuses 2 'run.json can be written by other users' "$cairn" resume "$dir"

@@ -25,13 +25,13 @@ expect_text "$err" '^no end of line' "an unfinished line"
 echo "- output passes through untouched"
 fresh
 head -c 300000 /dev/urandom >"$room/bytes"
-run "$cairn" run --dir "$dir" -n 1 -- cat "$room/bytes"
+run "$cairn" run --named-state --dir "$dir" -n 1 -- cat "$room/bytes"
 expect_code 0 "cat"
 cmp -s "$room/bytes" "$out" || fail "the job's output was changed"
 
 echo "- mpirun's stderr does not pass"
 fresh
-run "$cairn" run --dir "$dir" --restarts 0 -n 1 -- sh -c 'printf half; sleep 0.3; kill -9 $$'
+run "$cairn" run --named-state --dir "$dir" --restarts 0 -n 1 -- sh -c 'printf half; sleep 0.3; kill -9 $$'
 expect_code 69 "no restart allowed"
 expect_no_text "$err" 'mpirun noticed|-----|Primary job' "mpirun's noise behind half a line of output"
 expect_text "$err" 'rank 0 was killed \(signal 9\)' "who died, behind half a line of output"
@@ -205,7 +205,8 @@ expect_no_text "$dir/lock" 'steps' "standard output is closed"
 # Some programs leave their pipes so that a write to a full one fails.
 # shellcheck disable=SC2016
 perl -MFcntl -e 'fcntl(STDOUT, F_SETFL, O_WRONLY | O_NONBLOCK); exec @ARGV' \
-    "$cairn" run --quiet --dir "$room/full" -n 1 -- sh -c 'head -c 200000 /dev/zero | tr "\\0" x' 2>"$err" </dev/null |
+    "$cairn" run --named-state --quiet --dir "$room/full" -n 1 \
+        -- sh -c 'head -c 200000 /dev/zero | tr "\\0" x' 2>"$err" </dev/null |
     { read -r text || [ ${#text} -eq 200000 ]; } || fail "a slow reader of standard output has not got all"
 mkfifo "$room/fifo"
 timeout "$patience" cat "$room/fifo" >"$room/read" &
@@ -250,7 +251,7 @@ expect_code 85 "a stop while all begin"
 has_committed "$dir" || fail "a stop while all begin: no last snapshot"
 fresh
 # It uses Cairn only after it was told to end, and then waits for an mpirun that stands still.
-begin "$cairn" run --dir "$dir" -n 2 -- bash -c 'trap told=yes TERM; echo >>"$0"
+begin "$cairn" run --named-state --dir "$dir" -n 2 -- bash -c 'trap told=yes TERM; echo >>"$0"
     until [ -n "$told" ]; do sleep 0.1; done; exec "$@"' "$room/begun" "$jobs/bank" --transfers 1000
 both_have_begun() { [ "$(wc -l <"$room/begun")" -eq 2 ]; }
 until_true 20 both_have_begun || give_up "a stop before Cairn begins: the job does not begin"

@@ -41,7 +41,7 @@ disturb "a wrapper"
 
 echo "- a program that does not use Cairn"
 nap=$((100000 + $$)) # seconds that are this test's own
-begin "$cairn" run --dir "$dir" -n 2 --grace 100000 -- sleep $nap
+begin "$cairn" run --named-state --dir "$dir" -n 2 --grace 100000 -- sleep $nap
 until_true 20 pgrep -f "^sleep $nap$" || fail "sleep does not run"
 kill -INT "$pid"
 finish
@@ -58,7 +58,7 @@ echo up >&2
 wait
 TIDY
 chmod +x "$room/tidy"
-begin "$cairn" run --dir "$dir" -n 2 -- "$room/tidy"
+begin "$cairn" run --named-state --dir "$dir" -n 2 -- "$room/tidy"
 both_up() { [ "$(grep -c '^up$' "$err")" -eq 2 ]; }
 until_true 20 both_up || fail "a program that catches SIGTERM does not run"
 kill -INT "$pid"
@@ -67,7 +67,7 @@ expect_code 85 "a program that catches SIGTERM"
 expect_text "$err" '^in order$' "a program that catches SIGTERM"
 rm -rf "$dir"
 
-run "$cairn" run --dir "$dir" -n 1 --hang-timeout 2 -- sleep 5
+run "$cairn" run --named-state --dir "$dir" -n 1 --hang-timeout 2 -- sleep 5
 expect_code 0 "a program that says nothing"
 expect_text "$err" 'sleep does not use Cairn' "a program that says nothing"
 rm -rf "$dir"

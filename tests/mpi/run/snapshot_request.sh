@@ -33,7 +33,7 @@ request_while_stopped() {
 
 start() {
     dir=$room/$1
-    begin "$cairn" run -n 2 --dir "$dir" "${@:2}"
+    begin "$cairn" run --named-state -n 2 --dir "$dir" "${@:2}"
     until_true 30 test -d "$dir/snapshot-requests" || give_up "$what: no start"
 }
 
@@ -118,7 +118,7 @@ what="a program without state"
 cd "$room" || exit 1
 start unmodified -- "$tools/plain_steps" "$room" 1
 request
-reply 1 'protects no state, and was started without --transparent'
+reply 1 'protects no state, and runs with its own MPI'
 kill -TERM "$pid"
 finish
 

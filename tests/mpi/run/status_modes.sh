@@ -39,7 +39,7 @@ expect_report survive '^survive: running$' 'the others continued'
 finish
 
 what="giving up"
-run "$cairn" run --dir crash -n 1 --restarts 1 -- sh -c 'exit 75'
+run "$cairn" run --named-state --dir crash -n 1 --restarts 1 -- sh -c 'exit 75'
 expect_code 69 "$what"
 expect_status crash '"state":"failed".*"reason":"still failing after 1 restart"' '"exit_status":69' \
     '"recovery":"relaunch".*"recovery":"none"' '"availability":null'
@@ -84,7 +84,7 @@ on_host() {
 }
 echo first >first
 begin env CLUSTER_BOOT_ID="$room/first" LD_PRELOAD="$tools/preload_cluster.so" \
-    "$cairn" run --dir leased -n 1 -- sleep 1000
+    "$cairn" run --named-state --dir leased -n 1 -- sleep 1000
 until_true 30 grep -q '"launch"' leased/log/events.jsonl || give_up "$what: it does not run"
 [ -e leased/lock.holder ] || fail "$what: there is no lease"
 expect_text <(on_host second "$cairn" status leased) '^leased: running' "$what"

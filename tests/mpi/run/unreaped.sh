@@ -4,7 +4,8 @@
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../common.sh"
 dir=$room/run
-command=("$cairn" run --dir "$dir" -n 1 -- sh -c "echo begun; [ -e '$room/open' ] || exec sleep $patience")
+command=("$cairn" run --named-state --dir "$dir" -n 1
+    -- sh -c "echo begun; [ -e '$room/open' ] || exec sleep $patience")
 
 begin sh -c "\"\$@\" & exec sleep $patience" sh "${command[@]}"
 until_true 20 grep -q begun "$out" || give_up "the job does not start"

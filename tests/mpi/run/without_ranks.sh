@@ -49,7 +49,7 @@ EOF
 start_case "the stopped run of a wrapper that hides its program resumes without options"
 dir=$work/given
 endless=(--dir "$dir" --grace "$patience" sh "$job" --steps 1000000000 --work 1000)
-begin "${as_user[@]}" "$cairn" run -n 2 "${endless[@]}"
+begin "${as_user[@]}" "$cairn" run --named-state -n 2 "${endless[@]}"
 await "its ranks" rank_shows "$dir" 0 'step [1-9][0-9][0-9]'
 kill "$pid" && finish
 begin "${as_user[@]}" "$cairn" run "${endless[@]}"

@@ -16,13 +16,14 @@ scalapack=$(compgen -G '/usr/lib/*/scalapack/openmpi-tests' | head -n 1)
 # over HOW NAME COMMAND...: four processes of it in a folder of their own, with Open MPI alone (no)
 # over libcairnmpi (auto), or with --watch mpi (watch). All that it says is in NAME.HOW.
 over() {
-    local how=$1 name=$2 option=--mpi=$1
-    [ "$how" != watch ] || option=--watch=mpi
+    local how=$1 name=$2 options=(--named-state) prefix=()
+    [ "$how" = no ] || prefix=("${on_libcairnmpi[@]}")
+    [ "$how" != watch ] || options+=(--watch=mpi)
     shift 2
     mkdir -p "$room/$name-$how" && cp "$room/input"/* "$room/$name-$how" && cd "$room/$name-$how" || exit 1
-    run "$cairn" run --quiet "$option" --dir "$room/dir" --start-over -n 4 -- "$@"
-    expect_code 0 "$name, $option"
-    expect_no_text "$err" 'without libcairnmpi|cairn: run: warning' "$name"
+    run "$cairn" run --quiet "${options[@]}" --dir "$room/dir" --start-over -n 4 -- "${prefix[@]}" "$@"
+    expect_code 0 "$name, $how"
+    expect_no_text "$err" 'cairn: run: warning' "$name"
     cat "$out" hpccoutf.txt >"$room/$name.$how" 2>/dev/null
 }
 
@@ -123,7 +124,7 @@ over watch lammps lmp -in melt.in
 over no lammps lmp -in melt.in
 rm "$room/go"
 mkdir "$room/killed" && cp "$room/input"/* "$room/killed" && cd "$room/killed" || exit 1
-begin "$cairn" run --mpi=auto --dir "$room/killed-dir" -n 4 --resume-with '-in go-on.in' -- lmp -in melt.in
+begin "$cairn" run --dir "$room/killed-dir" -n 4 --resume-with '-in go-on.in' -- lmp -in melt.in
 # Rank 0 has then closed the restart file, for which it needs all ranks.
 until_true 60 test -e waiting-0 -a -s melt.restart || give_up "LAMMPS has written no restart file"
 must_kill "$(ranks_of "$pid" | tail -n 1)"

@@ -81,9 +81,9 @@ expect_code 0 "$what"
 expect_text "$out" '^forgotten lags by 0$' "$what"
 expect_text "$err" 'resuming the unfinished run .* time of day jumps by [0-9].*--pause-clock' "$what"
 
-run "$cairn" run -n 1 --pause-clock --dir "$dir" -- true
+run "$cairn" run --named-state -n 1 --pause-clock --dir "$dir" -- true
 expect_code 2 "named state"
-expect_text "$err" 'pause-clock is for --transparent' "named state"
+expect_text "$err" 'pause-clock is for unmodified programs' "named state"
 
 what="a time limit in the command implies the option"
 echo "- $what"

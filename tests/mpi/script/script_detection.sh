@@ -12,11 +12,11 @@ expect_script() {
 afresh "a launcher as the job, with DIR named after its program"
 run "${as_user[@]}" "$cairn" run --transparent -- mpirun -n 2 solver
 expect_code 0 "$what"
-expect_script "$work/cairn-solver"
+expect_text "$work/cairn-solver/run.json" '"transparent": 2' "$what"
 [ -s "$work/log.1" ] || fail "$what: there was no rank 1"
 
 afresh "numbers of ranks that contradict a script"
-run_transparent -n 2 -- mpirun -n 2 solver
+run_transparent -n 3 -- mpirun -n 2 solver
 expect_code 2 "$what"
 expect_text "$err" 'leave -n to it' "$what"
 run_transparent -n 2 --script -- solver

@@ -97,9 +97,8 @@ done
 what="the slots are the default number of ranks"
 fresh
 enter_job pbs 3 "$host" "$host" "$host" "$host" "$host"
-# shellcheck disable=SC2016 # for the ranks
-run_transparent -- sh -c 'echo "$OMPI_COMM_WORLD_SIZE"'
-expect_lines "$out" "$what" 5 5 5 5 5
+run_transparent -- "$(reachable "$tools/plain_ring")" 1
+expect_text "$out" ' 5 processes: ' "$what"
 
 what="a run stops before the limit, without a signal"
 fresh
@@ -150,7 +149,7 @@ if [ "$(id -u)" -eq 0 ] && unshare --uts --mount true; then
     rm "$open"
     enter_job pbs 5 "$host" stone
     dir=$room/of-root
-    begin "$cairn" run --transparent --interval off --dir "$dir" -- sh -c "$gated" rank
+    begin "$cairn" run -n 2 --interval off --dir "$dir" -- sh -c "$gated" rank
     await_text "$out" "rank begins" 2
     signal_all TERM
     expect_code 85 "$what"

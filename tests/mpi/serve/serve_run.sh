@@ -100,7 +100,7 @@ end_server "$server"
 end_server "$first"
 
 echo "- Resume continues the file to which the run has printed"
-for form in "" "run -n 1 --"; do
+for form in "" "run --named-state -n 1 --"; do
     [ -n "$form" ] || [ -x "$build/libexec/cairn/cairn-companion" ] || continue
     rm -rf cairn-sh && ln -s held hold
     # shellcheck disable=SC2086 # several words

@@ -50,7 +50,7 @@ expect_text "$err" 'has no snapshot 9' "$what"
 phases_in "$room/none" --from "$room/nowhere" -- 5
 expect_code 2 "$what"
 phases_in "$room/none" --transparent --from "$dir" -- 5
-expect_text "$err" '--from PATH does not work with --transparent' "$what"
+expect_text "$err" '--from PATH does not work with snapshots of whole processes' "$what"
 run "$cairn" run -n 2 --dir "$room/none" --from "$dir" -- "$tools/plain_ring" 1
 expect_code 2 "$what"
 expect_text "$err" 'protects no state, so it cannot start from a snapshot' "$what"

@@ -261,7 +261,8 @@ goes_on "after it was taken over" "$(committed "$dir")"
 
 echo "- no log, since the first launch was killed before it made one"
 # shellcheck disable=SC2016 # for the wrapper
-run "$cairn" run -n 1 --dir "$room/early" -- sh -c '! mkdir "$0" || kill -KILL $$; exec "$@"' "$room/killed" \
+run "$cairn" run --named-state -n 1 --dir "$room/early" \
+    -- sh -c '! mkdir "$0" || kill -KILL $$; exec "$@"' "$room/killed" \
     "$jobs/heat" --size 16 --steps 2
 expect_code 0 "an early kill"
 expect_deaths 1 "an early kill"

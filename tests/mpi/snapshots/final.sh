@@ -13,7 +13,7 @@ is_not_taken 'an early end' 'earlier than cairn_progress' -- "$walk" 1000 progre
 
 run "$cairn" run --transparent --final-snapshot -- true
 expect_code 2 '--transparent'
-expect_text "$err" '--final-snapshot does not work with --transparent' '--transparent'
+expect_text "$err" '--final-snapshot does not work with snapshots of whole processes' '--transparent'
 run "$cairn" run --final-from 3 -- heat
 expect_code 2 '--final-from alone'
 

@@ -77,7 +77,7 @@ hold() {
     asking=()
     rm -rf "$dir" flag fifo
     mkfifo fifo
-    begin "$cairn" run --quiet --dir "$dir" -n 4 --interval off --restarts 0 "$@" -- ./hang flag fifo
+    begin "$cairn" run --quiet --dir "$dir" -n 4 --interval off --restarts 0 "$@" -- "${prefix[@]}" ./hang flag fifo
 }
 
 expect_deadlock_after_release() {
@@ -103,7 +103,8 @@ if [ "$(id -u)" -eq 0 ] && unshare --uts --mount true 2>/dev/null; then
 fi
 computes='^  rank 0 computes'
 printf '5.17\n%s\n' "$(uname -r)" | sort -CV && computes+=", at $(place compute compute)$"
-hold --mpi yes "${hosts[@]}"
+prefix=("${on_libcairnmpi[@]}")
+hold --named-state "${hosts[@]}"
 expect_picture "slow ranks" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}" "$computes" \
     '^  rank 2 is blocked outside MPI, in poll$'
 stopped=$(rank_pid "$dir" 3)
@@ -116,6 +117,7 @@ expect_deadlock_after_release "without --watch"
 
 if [ -x "$build/libexec/cairn/cairn-companion" ]; then
     echo "- the same with --transparent"
+    prefix=()
     hold --transparent "${hosts[@]}"
     expect_picture "slow ranks, transparent" '^no deadlock; waiting ranks: 2 of 4$' "${waits[@]}" \
         '^  rank 0 computes$' '^  rank 2 is blocked outside MPI$'

@@ -157,9 +157,9 @@ bool check_probe(check *c, bool has_dir, double deadline)
     check_run run = {
         .dir = c->on_host.path,
         .ranks = c->ranks,
-        .arguments = CAIRN_ARGV("--restarts=0", "--mpi=no", "--", cairn_path_join(program, c->programs, "cairn-probe"),
-                                has_dir ? c->in_dir.path : PROBE_NO_DIRECTORY, numbers[0], numbers[1], numbers[2],
-                                find_fabric(fabric)),
+        .arguments = CAIRN_ARGV(
+            "--restarts=0", "--named-state", "--", cairn_path_join(program, c->programs, "cairn-probe"),
+            has_dir ? c->in_dir.path : PROBE_NO_DIRECTORY, numbers[0], numbers[1], numbers[2], find_fabric(fabric)),
         .deadline = deadline,
         .take_line = take_line,
         .context = &r,

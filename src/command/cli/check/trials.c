@@ -38,7 +38,7 @@ static bool take_line(check_run *run, const char *line)
 
 bool check_trial(check *c, cairn_probe_mode mode, double deadline)
 {
-    static const char *const options[SITE_MODE_COUNT] = {"--mpi=no", "--undo-files", "--transparent"};
+    static const char *const options[SITE_MODE_COUNT] = {"--named-state", "--undo-files", "--transparent"};
     const char *const name = cairn_probe_mode_name(mode);
     const uint32_t hosts = (uint32_t)json_object_size(c->hosts);
     const double began = cairn_monotonic();

@@ -1,8 +1,8 @@
 /* `cairn [OPTIONS] [--] COMMAND [ARGS]`: a transparent run of the command as the user would type it
  * without Cairn. This only completes the settings, and run.c starts the run.
  *
- * `cairn run COMMAND`, at the end of this file, starts ranks. No script is read, and no job is
- * started twice: where the line and the executable leave the form open, the line is refused. */
+ * `cairn run COMMAND`, at the end of this file, starts ranks, and the executable chooses their engine.
+ * No script is read, and no job is started twice: a line that leaves its form open is refused. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/default_dir.h"
@@ -124,7 +124,7 @@ static int refuse_linked(run_settings *settings)
     char path[CAIRN_PATH_BYTES];
     cairn_pack line = {0};
 
-    if (!run_find_program(*program, path) || run_program_links(path) != RUN_LINKS_CAIRN) {
+    if (!run_find_program(*program, path) || (!settings->named_state && run_program_links(path) != RUN_LINKS_CAIRN)) {
         return RUN_CONTINUE;
     }
     for (const char *const *word = job; run_is_launcher(job) && word + 1 < program; word++) {
@@ -270,33 +270,70 @@ static int refuse_without_number(const run_settings *settings)
     return CAIRN_EXIT_USAGE;
 }
 
-/* The batch scripts, which give --take-over, mean the tasks of their allocation. */
-static bool asks_for_ranks(const run_settings *settings, run_stored stored)
+/* The batch scripts, which give --take-over, mean the tasks of their allocation. The supervisor says
+ * what is wrong with a program that does not exist. */
+static bool asks_for_ranks(const run_settings *settings, run_links links, run_stored stored)
 {
     const cairn_run_options *const options = &settings->run;
+    char path[CAIRN_PATH_BYTES];
 
     if (options->ranks > 0 || stored != RUN_STORED_NOTHING) {
         return options->ranks > 0 || stored != RUN_STORED_SCRIPT;
     }
-    return options->take_over > 0 || run_job_links(options->job) != RUN_LINKS_NOTHING;
+    return links != RUN_LINKS_NOTHING || options->take_over > 0 || !run_find_program(options->job[0], path);
+}
+
+/* These say that the job names its state, or have no meaning otherwise. */
+static bool has_option_for_named_state(const run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+    const bool is_from_path = options->from != NULL && options->from[strspn(options->from, "0123456789")] != '\0';
+
+    return settings->named_state || settings->undo_files || options->from_finished || is_from_path ||
+           cairn_config_is_set(CONFIG_PLAN);
+}
+
+/* Chooses the engine: whether whole processes are saved. With --resume-with nothing is, and the
+ * program keeps its own MPI. Within a job script, the launcher of the ranks becomes a step. */
+static bool saves_processes(const run_settings *settings, run_links links, run_stored stored)
+{
+    if (settings->transparent || settings->script) {
+        return true;
+    }
+    if (has_option_for_named_state(settings) || stored == RUN_STORED_NAMED_STATE || is_in_script()) {
+        return false;
+    }
+    if (run_is_launcher(settings->run.job) || stored != RUN_STORED_NOTHING) {
+        return true;
+    }
+    return links != RUN_LINKS_CAIRN && settings->resume_with == NULL;
+}
+
+static int start_with(run_settings *settings, const char *option)
+{
+    const int status = run_take_option(settings, run_find_option(option), NULL);
+
+    return status == RUN_CONTINUE ? run_start(settings) : status;
 }
 
 static int start_ranks(run_settings *settings)
 {
+    const run_links links = run_job_links(settings->run.job);
     const run_stored stored = run_find_stored(settings);
+    const bool is_launcher = run_is_launcher(settings->run.job);
 
-    if (run_is_launcher(settings->run.job) && !settings->transparent && !settings->script) {
-        return start_in_front(settings);
-    }
-    if (settings->script || asks_for_ranks(settings, stored)) {
+    if (settings->script || !saves_processes(settings, links, stored)) {
         return run_start(settings);
     }
     if (settings->transparent) {
-        const int status = run_take_option(settings, run_find_option("script"), NULL);
+        const bool is_once = !is_launcher && !asks_for_ranks(settings, links, stored);
 
-        return status == RUN_CONTINUE ? run_start(settings) : status;
+        return is_once ? start_with(settings, "script") : run_start(settings);
     }
-    return stored == RUN_STORED_SCRIPT ? start_in_front(settings) : refuse_without_number(settings);
+    if (!is_launcher && asks_for_ranks(settings, links, stored)) {
+        return start_with(settings, "transparent");
+    }
+    return is_launcher || stored == RUN_STORED_SCRIPT ? start_in_front(settings) : refuse_without_number(settings);
 }
 
 int cairn_cli_run(int argc, char **argv)

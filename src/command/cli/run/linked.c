@@ -20,7 +20,7 @@ run_links run_program_links(const char *name)
     if (!run_find_program(name, path)) {
         return RUN_LINKS_NOTHING;
     }
-    const cairn_inspection found = cairn_inspect(path, &(cairn_elf){0});
+    const cairn_inspection found = cairn_inspect(path);
 
     if (found.uses_cairn) {
         return RUN_LINKS_CAIRN;

@@ -400,6 +400,7 @@ static int merge_options(resumption *r)
             cairn_strings_add(stored, "%s", given.items[i]);
         }
     }
+    cairn_strings_remove(stored, "mpi"); /* of earlier releases */
     cairn_strings_free(&given);
     r->settings = run_default_settings(&cairn_resume_usage);
     for (size_t i = 0; status == RUN_CONTINUE && i < stored->count; i++) {

@@ -2,7 +2,6 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
-#include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
 #include "command/cli/run/time_limit.h"
@@ -46,7 +45,6 @@ typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
     char resume_command[CAIRN_SHELL_COMMAND_BYTES];
-    char hint[RUN_LINE_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_strings resumed_job;
@@ -71,11 +69,6 @@ static int resolve_job(command_line *line)
         return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
     }
     options->resume_arguments = (const char *const *)line->resume_arguments;
-    if (settings->mpi != NULL) {
-        options->preload = strcmp(settings->mpi, "auto") == 0  ? CAIRN_PRELOAD_AUTO
-                           : strcmp(settings->mpi, "yes") == 0 ? CAIRN_PRELOAD_YES
-                                                               : CAIRN_PRELOAD_NO;
-    }
     return CONTINUE;
 }
 
@@ -114,7 +107,7 @@ static bool resolve_launcher_run(run_settings *settings)
     const bool has_number = cairn_strings_find(&settings->given, "processes") != NULL;
     uint32_t ranks = 0;
 
-    if (!settings->transparent || settings->script || !run_takes_launcher(options, settings->is_in_front, &ranks) ||
+    if (!settings->transparent || settings->script || !run_takes_launcher(options, &ranks) ||
         (has_number && options->ranks > 1 && options->ranks != ranks)) {
         return false;
     }
@@ -406,7 +399,7 @@ static int resolve_hook(command_line *line)
         return options->hook_timeout > 0 ? REFUSE("--hook-timeout needs --hook") : CONTINUE;
     }
     if (!options->kind.saves_processes) {
-        return REFUSE("--hook is for --transparent");
+        return REFUSE("--hook is for unmodified programs");
     }
     if (strcmp(options->hook, "cuda") == 0) {
         return CONTINUE;
@@ -426,19 +419,20 @@ static int check_transparent(command_line *line)
     bool kills_by_progress = false;
 
     if (options->pause_clock && !options->kind.saves_processes) {
-        return REFUSE("--pause-clock is for --transparent");
+        return REFUSE("--pause-clock is for unmodified programs");
     }
     if (options->new_lines && options->all_lines) {
         return REFUSE("--new-lines and --all-lines contradict each other: choose one");
     }
     if (options->close_connections && !options->kind.saves_processes) {
-        return REFUSE("--close-connections is for --transparent");
+        return REFUSE("--close-connections is for unmodified programs");
     }
     if (options->container != NULL && !options->kind.saves_processes) {
-        return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
+        return REFUSE(
+            "--container is for unmodified programs; otherwise put the container's command before the program");
     }
     if (!options->kind.saves_processes) {
-        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
+        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for unmodified programs") : CONTINUE;
     }
     for (uint32_t i = 0; i < options->kill_count; i++) {
         kills_by_progress = kills_by_progress || options->kills[i].is_percent;
@@ -456,16 +450,16 @@ static int check_transparent(command_line *line)
          "--wait-timeout"},
         {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
-        {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
         {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
         {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
     };
-    const char *const mode =
-        line->settings.is_in_front || options->kind.is_script ? "snapshots of whole processes" : "--transparent";
+    const char *const mode = "snapshots of whole processes";
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
         if (conflicts[i].is_given) {
-            return REFUSE("%s does not work with %s: %s", conflicts[i].option, mode, conflicts[i].reason);
+            return REFUSE("%s does not work with %s: %s. A wrapper of a program that names its state needs `cairn run "
+                          "--named-state`",
+                          conflicts[i].option, mode, conflicts[i].reason);
         }
     }
     return check_streams(line, mode);
@@ -505,7 +499,6 @@ static int describe(command_line *line)
     cairn_error error;
 
     options->resume_command = cairn_shell_command(line->resume_command, "resume", options->dir);
-    options->hint = run_line_hint(line->hint, &line->settings);
     options->free_finished = line->settings.is_in_front ? contents_remove_snapshots : NULL;
     options->invocation = &line->invocation;
     if (!run_describe(&line->settings, &line->invocation)) {

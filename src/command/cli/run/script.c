@@ -17,7 +17,7 @@ bool run_implies_script(const cairn_run_options *options)
     return continues || run_is_launcher(options->job);
 }
 
-bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32_t *ranks)
+bool run_takes_launcher(const cairn_run_options *options, uint32_t *ranks)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_run_record *record = NULL;
@@ -36,5 +36,5 @@ bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32
         *ranks = record->transparent;
     }
     cairn_run_record_free(record);
-    return is_saved || (!is_script && (may_begin || is_launcher) && cairn_typed_find(options->job, path));
+    return is_saved || (!is_script && cairn_typed_find(options->job, path));
 }

@@ -12,6 +12,7 @@
 enum {
     OPTION_KILL = 256,
     OPTION_WITHOUT,
+    OPTION_MPI, /* is refused, and would otherwise pass for --mpirun-args */
     OPTION_INCREMENTAL,
     OPTION_NO_INCREMENTAL,
     OPTION_PAUSE_CLOCK,
@@ -21,8 +22,8 @@ enum {
 typedef struct run_settings {
     cairn_run_options run;
     /* Options that run.c converts for the supervisor. */
-    bool transparent, script, undo_files;
-    const char *mpi, *resume_with;
+    bool transparent, script, named_state, undo_files;
+    const char *resume_with;
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 

@@ -27,8 +27,8 @@ static const cairn_usage_row rows[] = {
     USAGE_UNSIGNED("processes", 'n', run_settings, run.ranks, "N", 1, 1e6,
                    "number of ranks, also `-np N` (default: the slots of the batch job, or the physical cores)"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
-    USAGE_BOOL("transparent", 0, run_settings, transparent,
-               "checkpoint an unmodified program: its processes, files and standard output"),
+    USAGE_BOOL("named-state", 0, run_settings, named_state,
+               "JOB is a wrapper, such as a script, that hides a program which names its state"),
     PATTERN("interval", interval, "TIME", "auto off",
             "time between snapshots, as in 90 or 10m, or `off`. The default, `auto`, follows from their cost and is at "
             "least 30 s. With 0 they are taken back to back"),
@@ -166,10 +166,10 @@ static const cairn_usage_row rows[] = {
     FLAG("json", json, "print --costs as one line of JSON on standard error"),
 
     USAGE_HEADING("Unmodified programs"),
-    USAGE_WORD("mpi", 0, run_settings, mpi, "yes|no|auto", "yes no auto",
-               "preload libcairnmpi, so that the program's MPI calls go through Cairn; auto: if the library has every "
-               "function that the program needs (default: auto with --trace, --watch, --costs, --clock, --spares, "
-               "--kill or a timeout, otherwise no)"),
+    USAGE_BOOL("transparent", 0, run_settings, transparent,
+               "save whole processes, as is the default for a program that does not link Cairn. Without -n, a JOB "
+               "that links no MPI then runs once"),
+    USAGE_OPTION("mpi", 0, OPTION_MPI, "MODE", USAGE_TEXT, NULL),
     USAGE_STRING("resume-with", 0, run_settings, resume_with, "ARGS", USAGE_TEXT,
                  "arguments that replace the program's own in a relaunch, for example to read its own restart file. It "
                  "implies --own-restart, and is quoted as in a shell: `--resume-with '-in \"my restart.in\"'`"),
@@ -262,16 +262,16 @@ static const cairn_usage_entry examples[] = {
 
 const cairn_usage cairn_run_usage = {
     .name = "run",
-    .summary = "launch the ranks of a program that names its state",
+    .summary = "launch the ranks of a program, and restart them after failures",
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
     .about = "Launch an MPI job, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank is "
              "killed, crashes or hangs, or a host is lost. Ctrl-C stops it after a last snapshot, and the same command "
              "resumes it.\n"
-             "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
+             "Example: cairn run -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes = "To checkpoint an unmodified program, it is simpler to leave out `run`: cairn mpirun -n 4 ./solver. That "
-             "form takes these options too, before the command. Without -n, `run` makes no difference to a JOB that "
-             "uses neither MPI nor libcairn.\n"
+    .notes = "If JOB links Cairn, its named state is saved, and otherwise its whole processes, as with --transparent. "
+             "A JOB that links neither MPI nor Cairn needs -n. To run a command once, leave out `run`: cairn ./job.sh. "
+             "That form takes these options too, before the command.\n"
              "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"

@@ -154,8 +154,6 @@ static cairn_end_action next_action(cairn_launch_end *end, const cairn_end_facts
     switch (end->action) {
     case CAIRN_END_ANNOUNCE_ENDING:
         return after_ending(end, facts);
-    case CAIRN_END_DROP_PRELOAD:
-        return answer ? because(end, CAIRN_END_RELAUNCH, "libcairnmpi has caused the failure") : CAIRN_END_COUNT_COSTS;
     case CAIRN_END_COUNT_COSTS:
         return follow_verdict(end, facts);
     case CAIRN_END_ANNOUNCE_FAILURE:
@@ -216,8 +214,6 @@ void cairn_launch_end_begin(cairn_launch_end *end, const cairn_end_facts *facts)
     reset(end, facts);
     if (facts->verdict->outcome == CAIRN_OUTCOME_ENDED) {
         end->action = CAIRN_END_ANNOUNCE_ENDING;
-    } else if (facts->verdict->outcome == CAIRN_OUTCOME_FAILED && !facts->is_stopping) {
-        end->action = CAIRN_END_DROP_PRELOAD;
     } else {
         end->action = CAIRN_END_COUNT_COSTS;
     }

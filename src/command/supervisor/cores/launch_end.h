@@ -20,7 +20,6 @@
 /* An action without a comment has no answer. */
 #define CAIRN_END_ACTIONS(X)                                                                                           \
     X(ANNOUNCE_ENDING, "announce that a rank has ended the run")                                                       \
-    X(DROP_PRELOAD, "drop libcairnmpi if it is the cause") /* whether it was */                                        \
     X(COUNT_COSTS, "count the costs")                                                                                  \
     X(ANNOUNCE_FAILURE, "announce the failure")                                                                        \
     X(RECORD_FAILURE, "record the program's failure")                                                                  \

@@ -173,7 +173,7 @@ static void set_for_warnings(const cairn_launch_plan *plan, cairn_command *comma
 {
     const bool is_set_by_user = plan->options->allocation.nodes.count == 0 && cairn_config_is_set(CONFIG_TERM);
 
-    if (cairn_launch_warning_signals(plan->options) != 0 && !plan->program->is_preloaded && !is_set_by_user) {
+    if (cairn_launch_warning_signals(plan->options) != 0 && !is_set_by_user) {
         const bool is_given = plan->options->grace >= 0;
 
         cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g",
@@ -188,8 +188,7 @@ static void admit_preloading(cairn_command *command)
     const char *const sanitizer = getenv("ASAN_OPTIONS");
 
     /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide
-     * functions that it intercepts. libcairnmpi defines none of them. The library has this default
-     * as well (mpi/back/preloaded.c), but a program may have defaults of its own. */
+     * functions that it intercepts. Cairn's libraries define none of them. */
     if (sanitizer == NULL) {
         cairn_command_setenv(command, "ASAN_OPTIONS", "%s", any_order);
     } else if (strstr(sanitizer, any_order) == NULL) {
@@ -208,7 +207,7 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
         set_for_allocation(command);
     }
     set_for_warnings(plan, command);
-    if (plan->program->is_preloaded || plan->options->kind.saves_processes) {
+    if (plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */
         cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
     }

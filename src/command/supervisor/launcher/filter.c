@@ -121,8 +121,7 @@ static bool is_launcher_line(const char *line)
 static bool is_hidden(const char *line)
 {
     return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
-           (strstr(line, loader_prefixes[0]) != NULL &&
-            (strstr(line, "/libcairnmpi.so") != NULL || strstr(line, CAIRN_GUARD_NAME) != NULL));
+           (strstr(line, loader_prefixes[0]) != NULL && strstr(line, CAIRN_GUARD_NAME) != NULL);
 }
 
 bool cairn_filter_is_launchers(const char *line)
@@ -258,9 +257,6 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
     if (filter->report->is_mpich && cairn_hydra_parse_line(filter->report, line)) {
         return length + 1;
     }
-    if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
-        cairn_report_parse_linker(filter->report, line); /* also after an incomplete line of the job */
-    }
     cairn_report_parse_bypass(filter->report, line, length);
     if (continues_line) {
         return 0;
@@ -273,9 +269,6 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         cairn_report_parse_line(filter->report, line);
         filter->after_launcher = is_launcher_line(line);
         return length + 1;
-    }
-    if (strstr(line, ": error while loading shared libraries: ") != NULL) { /* the user sees it as well */
-        cairn_report_parse_linker(filter->report, line);
     }
     return 0;
 }

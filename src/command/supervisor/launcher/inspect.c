@@ -16,18 +16,6 @@ static bool starts_with_any(const char *text, const char *const *prefixes)
     return *prefixes != NULL;
 }
 
-const char *cairn_needed_mpi(const cairn_elf *file)
-{
-    const char *library;
-
-    for (size_t at = 0; (library = cairn_elf_needed(file, &at)) != NULL;) {
-        if (cairn_starts_with(library, "libmpi")) {
-            break;
-        }
-    }
-    return library;
-}
-
 /* Whether a symbol stands for an MPI function: MPI_Send or PMPI_Send in C, and mpi_send_ or
  * mpi_send_f08_ in Fortran. */
 static bool names_function(const char *symbol, const char *function)
@@ -63,22 +51,22 @@ static bool is_stubbed(const cairn_elf *front, const char *symbol, const cairn_i
     return is_stub;
 }
 
-/* libcairnmpi defines the functions that it lacks as stubs that end the job, in a section of their
+/* A front defines the functions that it lacks as stubs that end the job, in a section of their
  * own (mpi/front/missing.c). */
-static bool is_missing(const cairn_elf *cairnmpi, const char *symbol, const cairn_inspection *found)
+static bool is_missing(const cairn_elf *front, const char *symbol, const cairn_inspection *found)
 {
     cairn_elf_symbol defined;
 
-    for (size_t at = 0; cairn_elf_next(cairnmpi, &at, &defined);) {
+    for (size_t at = 0; cairn_elf_next(front, &at, &defined);) {
         if (defined.section != NULL && cairn_starts_with(defined.name, "MPI") && names_function(symbol, defined.name)) {
             return strcmp(defined.section, "cairn_missing") == 0;
         }
     }
-    return is_stubbed(cairnmpi, symbol, found);
+    return is_stubbed(front, symbol, found);
 }
 
 /* Open MPI's mpi.h gives C++ code the classes of the namespace MPI, with inline virtual methods.
- * The compiler emits all of those, used or not, and some call functions that libcairnmpi lacks. */
+ * The compiler emits all of those, used or not, and some call functions that the front lacks. */
 static bool is_from_cxx_bindings(const cairn_elf *file, const char *symbol)
 {
     cairn_elf_symbol other;
@@ -94,7 +82,7 @@ static bool is_from_cxx_bindings(const cairn_elf *file, const char *symbol)
     return false;
 }
 
-static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, cairn_inspection *found)
+static void inspect_symbols(const cairn_elf *file, const cairn_elf *front, cairn_inspection *found)
 {
     cairn_elf_symbol symbol;
     bool calls_mpi = false;
@@ -105,9 +93,8 @@ static void inspect_symbols(const cairn_elf *file, const cairn_elf *cairnmpi, ca
             continue;
         }
         calls_mpi = true;
-        if (is_from_cxx_bindings(file, symbol.name)) {
-            found->may_spawn = true;
-        } else if (is_missing(cairnmpi, symbol.name, found) && found->missing++ < CAIRN_MISSING_NAMED) {
+        if (!is_from_cxx_bindings(file, symbol.name) && is_missing(front, symbol.name, found) &&
+            found->missing++ < CAIRN_MISSING_NAMED) {
             (void)cairn_text_append(found->missing_names, sizeof found->missing_names, "%s%s",
                                     found->missing > 1 ? ", " : "", symbol.name);
         }
@@ -135,7 +122,7 @@ static void inspect_mpi(const char *path, cairn_inspection *found)
     }
 }
 
-static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_inspection *found)
+static void inspect_library(const char *path, const cairn_elf *front, cairn_inspection *found)
 {
     const char *const name = cairn_path_base(path);
     cairn_elf library;
@@ -146,23 +133,22 @@ static void inspect_library(const char *path, const cairn_elf *cairnmpi, cairn_i
         found->uses_gpu || starts_with_any(name, CAIRN_ARGV("libcudart.", "libcuda.", "libamdhip64.", "libze_loader."));
     /* MPI's own libraries refer to all of MPI. */
     if (!starts_with_any(name, CAIRN_ARGV("libmpi", "libopen-", "libmca_")) && cairn_elf_open(&library, path)) {
-        inspect_symbols(&library, cairnmpi, found);
+        inspect_symbols(&library, front, found);
         cairn_elf_close(&library);
     }
 }
 
-/* What to inspect beside the program's MPI. With neither field, only its first MPI library is. */
+/* What to inspect beside the program's MPI. */
 typedef struct depth {
-    const cairn_elf *cairnmpi;
-    const char *fronts; /* the directory with a front for each family */
+    bool is_whole;      /* otherwise only its first MPI library is */
+    const char *fronts; /* the directory with a front for each family, or NULL */
 } depth;
 
 /* The program's loader lists the libraries that it would load, those of LD_PRELOAD included, in
  * lines such as "\tlibm.so.6 => /lib/libm.so.6 (0x00007f5d)". Returns false if it fails. */
-static bool list_libraries(const char *loader, const char *program, const char *const *environment,
-                           cairn_strings *paths)
+static bool list_libraries(const char *loader, const char *program, cairn_strings *paths)
 {
-    const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program), .env = environment};
+    const cairn_child list = {.argv = CAIRN_ARGV(loader, "--list", program)};
     char *output = NULL;
     const bool is_listed = cairn_child_run(&list, false, 0, &output, NULL) == 0;
 
@@ -181,30 +167,27 @@ static bool list_libraries(const char *loader, const char *program, const char *
 static void inspect_linked(const cairn_elf *program, const cairn_strings *libraries, depth wanted,
                            cairn_inspection *found)
 {
-    const bool is_whole = wanted.cairnmpi != NULL || wanted.fronts != NULL;
     char path[CAIRN_PATH_BYTES];
     cairn_elf front = {0};
 
-    for (size_t i = 0; i < libraries->count && (is_whole || !found->uses_mpi); i++) {
+    for (size_t i = 0; i < libraries->count && (wanted.is_whole || !found->uses_mpi); i++) {
         inspect_mpi(libraries->items[i], found);
     }
-    if (!is_whole) {
+    if (!wanted.is_whole) {
         return;
     }
     if (wanted.fronts != NULL && cairn_mpi_family_front(found->family) != NULL) {
         found->has_front =
             cairn_elf_open(&front, cairn_path_join(path, wanted.fronts, cairn_mpi_family_front(found->family)));
     }
-    const cairn_elf *const cairnmpi = wanted.cairnmpi != NULL ? wanted.cairnmpi : &front;
-
     for (size_t i = 0; i < libraries->count; i++) {
-        inspect_library(libraries->items[i], cairnmpi, found);
+        inspect_library(libraries->items[i], &front, found);
     }
-    inspect_symbols(program, cairnmpi, found);
+    inspect_symbols(program, &front, found);
     cairn_elf_close(&front);
 }
 
-static cairn_inspection inspect(const char *name, const char *const *environment, depth wanted)
+static cairn_inspection inspect(const char *name, depth wanted)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_inspection found = {0};
@@ -217,7 +200,7 @@ static cairn_inspection inspect(const char *name, const char *const *environment
         found.is_static = loader == NULL;
         /* Every MPI has this text for MPI_Comm_get_name, also when its symbols are stripped. */
         found.has_static_mpi = found.is_static && cairn_elf_holds(&program, "MPI_COMM_WORLD");
-        if (loader != NULL && list_libraries(loader, path, environment, &libraries)) {
+        if (loader != NULL && list_libraries(loader, path, &libraries)) {
             inspect_linked(&program, &libraries, wanted, &found);
         }
         found.embeds_mpi =
@@ -230,35 +213,23 @@ static cairn_inspection inspect(const char *name, const char *const *environment
     return found;
 }
 
-cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi)
+cairn_inspection cairn_inspect(const char *name)
 {
-    return inspect(name, NULL, (depth){.cairnmpi = cairnmpi});
+    return inspect(name, (depth){.is_whole = true});
 }
 
 cairn_inspection cairn_inspect_with_front(const char *name, const char *fronts)
 {
-    return inspect(name, NULL, (depth){.fronts = fronts});
+    return inspect(name, (depth){.is_whole = true, .fronts = fronts});
 }
 
 cairn_inspection cairn_inspect_mpi(const char *name)
 {
-    return inspect(name, NULL, (depth){0});
+    return inspect(name, (depth){0});
 }
 
-/* Open MPI 3, 4 and 5 have one soname. The number after it differs, as in libmpi.so.40.30.4. */
-static bool is_same_series(const char *path, const char *other)
+cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, cairn_error *error)
 {
-    const char *const name = cairn_path_base(path);
-    const char *const last = strrchr(name, '.');
-
-    return last == NULL || strncmp(name, cairn_path_base(other), (size_t)(last - name) + 1) == 0;
-}
-
-cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
-                                        cairn_error *error)
-{
-    char variable[CAIRN_PATH_BYTES + 16];
-
     if (found->has_old_cairn) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s has the libcairn of release 0.1.0: link it again",
                           cairn_path_base(name));
@@ -267,26 +238,12 @@ cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const cha
         return cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE, cairn_path_base(name),
                           found->mpi_name, cairn_other_mpi_advice(found->family));
     }
-    if (preloaded == NULL || !found->uses_mpi) {
-        return CAIRN_OK;
-    }
-    /* A program that needs libmpi only through its Fortran bindings gets that of Cairn's
-     * library. */
-    (void)snprintf(variable, sizeof variable, "LD_PRELOAD=%s", preloaded);
-    const cairn_inspection with = inspect(name, CAIRN_ARGV(variable), (depth){.cairnmpi = &(cairn_elf){0}});
-    return with.second_mpi[0] == '\0' && (!with.uses_mpi || is_same_series(found->mpi_path, with.mpi_path))
-               ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_INVALID, "%s is linked with %s, " CAIRN_OTHER_MPI_CURE,
-                            cairn_path_base(name), found->mpi_path, cairn_other_mpi_advice(found->family));
+    return CAIRN_OK;
 }
 
-void cairn_inspection_describe_gap(const cairn_inspection *found, const char *subject, char *text, size_t capacity)
+void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity)
 {
-    if (found->missing == 0) {
-        (void)snprintf(text, capacity, "%s cannot read a GPU's memory", subject);
-        return;
-    }
-    (void)snprintf(text, capacity, "%s does not have %s", subject, found->missing_names);
+    (void)snprintf(text, capacity, "Cairn does not have %s", found->missing_names);
     if (found->missing > CAIRN_MISSING_NAMED) {
         (void)cairn_text_append(text, capacity, " and %u more", found->missing - CAIRN_MISSING_NAMED);
     }

@@ -19,8 +19,7 @@ typedef struct cairn_inspection {
     bool has_old_cairn;              /* whose heartbeats the supervisor cannot read */
     bool has_front;                  /* cairn_inspect_with_front has found one */
     bool uses_gpu;                   /* so it may pass device memory to MPI */
-    bool may_spawn;                  /* only through Open MPI's C++ bindings, which it may never call */
-    unsigned missing;                /* MPI functions that it refers to and that libcairnmpi lacks */
+    unsigned missing;                /* MPI functions that it refers to and that its front lacks */
     char missing_names[200];         /* the first CAIRN_MISSING_NAMED of them */
     cairn_mpi_family family;         /* of its MPI library */
     char mpi_name[64];               /* by which it needs that library */
@@ -28,21 +27,16 @@ typedef struct cairn_inspection {
     char mpi_path[CAIRN_PATH_BYTES]; /* the real path of its MPI library, if it `uses_mpi` */
 } cairn_inspection;
 
-/* Inspects the program that a shell would start for `name`. `cairnmpi` is the open library with the
- * front, or all zeros if there is none. Nothing is known about a script. */
-cairn_inspection cairn_inspect(const char *name, const cairn_elf *cairnmpi);
+/* Inspects the program that a shell would start for `name`. Nothing is known about a script. */
+cairn_inspection cairn_inspect(const char *name);
 /* The same with the front for the program's own family of MPI, from the directory `fronts`. */
 cairn_inspection cairn_inspect_with_front(const char *name, const char *fronts);
 /* Finds only its first MPI library, without reading the symbols of all the others. */
 cairn_inspection cairn_inspect_mpi(const char *name);
-/* For a run without --transparent. CAIRN_E_INVALID: the program `name` has another MPI than Cairn.
- * `preloaded` is the path of libcairnmpi if it is going to get that, or NULL: that must not replace
- * its MPI by another release. */
-cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, const char *preloaded,
-                                        cairn_error *error);
-/* Writes what `subject` lacks for a program that misses functions or uses a GPU. */
-void cairn_inspection_describe_gap(const cairn_inspection *found, const char *subject, char *text, size_t capacity);
-/* The soname of the MPI library that Cairn's own `file` needs, such as "libmpi.so.40", or NULL. */
-const char *cairn_needed_mpi(const cairn_elf *file);
+/* For a run that saves no processes. CAIRN_E_INVALID: the program `name` has another MPI than
+ * Cairn, or too old a libcairn. */
+cairn_status cairn_inspection_check_mpi(const cairn_inspection *found, const char *name, cairn_error *error);
+/* Names the functions that Cairn lacks for the program. */
+void cairn_inspection_describe_gap(const cairn_inspection *found, char *text, size_t capacity);
 
 #endif

@@ -1,19 +1,6 @@
-/* Decides whether libcairnmpi is preloaded into an unmodified program. That is done only for --mpi
- * or for an option that needs the library, since it has risks:
- *
- * - The symbols of a program and its libraries show which MPI functions it may call, but not what
- *   its plugins do. C++ code refers to MPI_Comm_spawn in unused copies of MPI's C++ bindings, so
- *   there only an actual call counts.
- * - On a host that lacks the library, ld.so ignores LD_PRELOAD, and the ranks would wait for ever.
- *   The supervisor sees the warning of ld.so, and launches again without the library.
- * - The library copies with the CPU, which cannot read the memory of a GPU.
- * - Floating-point sums may differ in their last digits. Open MPI chooses the order of addition by
- *   its version, the site's parameters, the size of the data and the placement of the ranks. Its
- *   own reductions cannot be used, since they neither report failures nor appear in traces. */
 #include "command/supervisor/launcher/preload.h"
 
 #include "command/supervisor/companion.h"
-#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/report.h"
 #include "foundation/base/array.h"
@@ -24,103 +11,29 @@
 #include "foundation/rundir/preloads.h"
 
 #include <fcntl.h>
-#include <fnmatch.h>
 #include <unistd.h>
 
-#define LIBRARY_NAME "libcairnmpi.so." CAIRN_LIBRARY_VERSION
-
-/* Whether libcairnmpi can be preloaded into a program. */
-typedef enum fit {
-    FIT_YES,
-    FIT_LINKED,     /* it is linked with Cairn already */
-    FIT_INCOMPLETE, /* it may need something that the library lacks */
-    FIT_UNKNOWN,    /* nothing shows that it uses MPI: a script, for example */
-    FIT_STATIC
-} fit;
-
-static fit fit_of(const cairn_inspection *found)
+/* Names a given option that acts only on MPI calls that go through Cairn, or returns NULL. Spares
+ * would be ranks of MPI_COMM_WORLD, so the program would solve another problem. */
+static const char *option_for_cairns_mpi(const cairn_run_options *options)
 {
-    if (found->is_static) {
-        return FIT_STATIC;
-    }
-    if (found->uses_cairn) {
-        return FIT_LINKED;
-    }
-    if (!found->uses_mpi) {
-        return FIT_UNKNOWN;
-    }
-    return found->missing > 0 || found->uses_gpu ? FIT_INCOMPLETE : FIT_YES;
-}
+    const struct {
+        bool is_given;
+        const char *name;
+    } all[] = {{options->in_place, "--spares"},
+               {options->trace, "--trace"},
+               {options->watch != NULL, "--watch"},
+               {options->clock != NULL, "--clock"},
+               {options->kill_count > 0, "--kill"},
+               {options->hang_timeout > 0, "--hang-timeout"},
+               {options->wait_timeout > 0, "--wait-timeout"}};
 
-/* Whether the purpose of the run depends on the library, if the program is unmodified. */
-static bool is_required(const cairn_run_options *options)
-{
-    return options->trace || options->costs || options->watch != NULL || options->clock != NULL || options->in_place;
-}
-
-static bool is_wanted(const cairn_run_options *options)
-{
-    if (options->preload != CAIRN_PRELOAD_IF_NEEDED) {
-        return options->preload != CAIRN_PRELOAD_NO;
-    }
-    /* The other options would be ignored without the library. */
-    return is_required(options) || options->kill_count > 0 || options->hang_timeout > 0 || options->wait_timeout > 0;
-}
-
-static bool open_library(char path[CAIRN_PATH_BYTES], cairn_elf *library)
-{
-    static const char *const directories[] = {CAIRN_LIBRARIES, "../src"}; /* installed, and built */
-    char directory[CAIRN_PATH_BYTES];
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
-        if (cairn_resolve_installed(directories[i], directory) &&
-            cairn_elf_open(library, cairn_path_join(path, directory, LIBRARY_NAME))) {
-            if (cairn_needed_mpi(library) != NULL) {
-                return true;
-            }
-            cairn_elf_close(library);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(all); i++) {
+        if (all[i].is_given) {
+            return all[i].name;
         }
     }
-    return false;
-}
-
-/* Refuses what would give a wrong result, and warns where an option will have no effect. Without
- * the library MPI_COMM_WORLD includes the spares, so the program would solve another problem. */
-static cairn_status check_fit(const cairn_inspection *found, const cairn_run_options *options, cairn_console *console,
-                              cairn_error *error)
-{
-    const char *const name = options->job[0];
-    const fit fits = fit_of(found);
-    const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
-    char gap[300];
-
-    cairn_inspection_describe_gap(found, "libcairnmpi", gap, sizeof gap);
-    if (options->in_place && fits == FIT_YES && options->preload == CAIRN_PRELOAD_NO) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--spares: without libcairnmpi %s would use the spares as ranks",
-                          name);
-    }
-    if (options->in_place && fits == FIT_INCOMPLETE && !is_forced) {
-        return cairn_fail(error, CAIRN_E_INVALID,
-                          "--spares: without libcairnmpi %s would use the spares as ranks, and %s. If the program "
-                          "never needs that, add --mpi=yes",
-                          name, gap);
-    }
-    if (fits == FIT_STATIC && is_forced) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--mpi=yes: %s is linked statically, so nothing can be preloaded",
-                          name);
-    }
-    if (fits == FIT_INCOMPLETE && is_forced) {
-        cairn_console_print(console, CAIRN_NOTE, "%s; %s", gap,
-                            found->missing > 0 ? "such a call ends the job" : "do not pass device memory to MPI");
-    } else if (fits == FIT_INCOMPLETE && is_wanted(options)) {
-        cairn_console_print(console, CAIRN_NOTE, "%s runs without libcairnmpi: %s", name, gap);
-    } else if ((fits == FIT_UNKNOWN || fits == FIT_STATIC) && options->preload == CAIRN_PRELOAD_AUTO) {
-        cairn_console_print(console, CAIRN_NOTE,
-                            "%s runs without libcairnmpi: nothing shows that it uses MPI; if it does, add "
-                            "--mpi=yes",
-                            name);
-    }
-    return CAIRN_OK;
+    return NULL;
 }
 
 static void announce_unmodified(const char *name, const cairn_run_options *options, cairn_console *console)
@@ -130,8 +43,8 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
                                                                      : "restarts it from the beginning";
 
     cairn_console_print(console, CAIRN_NOTE,
-                        "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure%s",
-                        cairn_path_base(name), recovery, cairn_companion_hint(options));
+                        "%s runs unmodified: Cairn takes no snapshots of it, and %s after a failure",
+                        cairn_path_base(name), recovery);
 }
 
 /* The guard (src/transparent/guard) refuses another MPI where the executable does not show one. It
@@ -142,9 +55,8 @@ static bool find_guard(const cairn_program *program, const cairn_run_options *op
     const char *const arguments = options->launcher_arguments != NULL ? options->launcher_arguments : "";
     char tools[CAIRN_PATH_BYTES];
 
-    return program->may_be_serial && options->preload != CAIRN_PRELOAD_NO && strstr(arguments, "LD_PRELOAD") == NULL &&
-           strstr(arguments, "env_list") == NULL && getenv("OMPI_MCA_mca_base_env_list") == NULL &&
-           cairn_companion_find(path, NULL) == CAIRN_OK &&
+    return program->may_be_serial && strstr(arguments, "LD_PRELOAD") == NULL && strstr(arguments, "env_list") == NULL &&
+           getenv("OMPI_MCA_mca_base_env_list") == NULL && cairn_companion_find(path, NULL) == CAIRN_OK &&
            access(cairn_path_join(path, cairn_path_parent(tools, path), CAIRN_GUARD_NAME), R_OK) == 0;
 }
 
@@ -184,7 +96,7 @@ static bool has_separate_value(char *const *words, size_t index)
            strstr(words[index - 1], "list") == NULL && words[index + 1] != NULL;
 }
 
-/* The list that the ranks would have without Cairn's libraries, which the caller frees; or NULL. */
+/* The list that the ranks would have without the guard, which the caller frees; or NULL. */
 static char *find_users_list(const cairn_run_options *options)
 {
     char **const words =
@@ -216,110 +128,53 @@ void cairn_preload_add_arguments(const cairn_program *program, char *const *word
     }
 }
 
-/* A profiler must come before libcairnmpi, and MPI's own library after it. Returns false without
- * memory. */
+/* The guard comes last. Returns false without memory. */
 static bool list_libraries(cairn_program *program, const cairn_run_options *options)
 {
     char guard[CAIRN_PATH_BYTES];
 
     program->has_guard = find_guard(program, options, guard);
-    free(program->preload_list);
-    program->preload_list = NULL;
-    if (!program->is_preloaded && !program->has_guard) {
+    if (!program->has_guard) {
         return true;
     }
     char *const own = find_users_list(options);
-    const bool has_mpi = own != NULL && fnmatch("*libmpi?(ch|fort|cxx)[._]*", own, FNM_EXTMATCH) == 0;
-    const char *const libraries[] = {has_mpi ? NULL : own, program->is_preloaded ? program->library : NULL,
-                                     has_mpi ? own : NULL, program->has_guard ? guard : NULL};
-    cairn_pack list = {0};
+    const int length =
+        asprintf(&program->preload_list, "%s%s%s", own != NULL ? own : "", own != NULL ? ":" : "", guard);
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(libraries); i++) {
-        if (libraries[i] != NULL) {
-            cairn_pack_printf(&list, "%s%s", list.bytes > 0 ? ":" : "", libraries[i]);
-        }
-    }
     free(own);
-    if (cairn_pack_string(&list) == NULL) {
-        free(list.data);
-        return false;
+    if (length < 0) {
+        program->preload_list = NULL;
     }
-    program->preload_list = (char *)list.data;
-    return true;
+    return length >= 0;
 }
 
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error)
 {
     const char *const executable = cairn_program_behind_env(program, options->job);
-    const bool is_forced = options->preload == CAIRN_PRELOAD_YES;
-    cairn_elf library = {0};
-    const bool has_library = is_wanted(options) && open_library(program->library, &library);
+    const cairn_inspection found = cairn_inspect(executable);
 
-    if (!has_library && (is_forced || options->preload == CAIRN_PRELOAD_AUTO)) {
-        return cairn_fail(error, CAIRN_E_INVALID, "--mpi: this installation of Cairn has no " LIBRARY_NAME);
-    }
-    const cairn_inspection found = cairn_inspect(executable, &library);
-    const fit fits = fit_of(&found);
-    /* An interpreter loads MPI later. A shell script may as well start a job that links Cairn. */
-    const bool is_presumed = fits == FIT_UNKNOWN && options->watch != NULL && cairn_is_interpreted(executable);
-
-    cairn_elf_close(&library);
-    if (cairn_carrier.prefix != NULL && !has_library && is_required(options) && fits != FIT_LINKED) {
-        return cairn_fail(error, CAIRN_E_INVALID,
-                          "these options need libcairnmpi in %s, and the archive of Cairn has none: add --transparent, "
-                          "or run cairn-build-library once",
-                          program->name);
-    }
     program->uses_gpu = found.uses_gpu;
-    program->may_be_serial = fits == FIT_UNKNOWN || fits == FIT_STATIC;
-    program->is_preloaded = has_library && fits != FIT_LINKED && (fits == FIT_YES || is_forced || is_presumed);
-    cairn_status status =
-        cairn_inspection_check_mpi(&found, executable, program->is_preloaded ? program->library : NULL, error);
-    status = status == CAIRN_OK && !is_presumed ? check_fit(&found, options, console, error) : status;
-    if (status != CAIRN_OK) {
-        return status;
+    program->may_be_serial = !found.uses_cairn && !found.uses_mpi;
+    if (cairn_inspection_check_mpi(&found, executable, error) != CAIRN_OK) {
+        return error->status;
     }
-    /* Only a call shows that the C++ bindings are in use. The program then runs as it would have if
-     * its symbols had shown that. */
-    program->may_drop_preload = found.may_spawn && !is_forced && !options->in_place;
-    if (fits == FIT_LINKED) {
+    if (found.uses_cairn) {
         program->kind = found.uses_cairnmpi ? CAIRN_PROGRAM_LINKED : CAIRN_PROGRAM_NATIVE;
-    } else if (program->is_preloaded || fits == FIT_YES || fits == FIT_INCOMPLETE) {
+    } else if (found.uses_mpi) {
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
     }
+    const char *const option = option_for_cairns_mpi(options);
+
+    if (program->kind == CAIRN_PROGRAM_UNMODIFIED && option != NULL) {
+        return cairn_fail(
+            error, CAIRN_E_INVALID,
+            "%s does not work with %s, whose MPI calls bypass Cairn in this form. Leave it out, or write: "
+            "cairn -n %u [OPTIONS] %s [ARGS]",
+            option, cairn_path_base(executable), options->ranks, program->name);
+    }
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED && !options->quiet) {
-        announce_unmodified(executable[0] != '\0' ? executable : program->name, options, console);
+        announce_unmodified(executable, options, console);
     }
     return list_libraries(program, options) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "LD_PRELOAD");
-}
-
-bool cairn_preload_read_missing(const char *dir, char *function, size_t capacity)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL);
-    return cairn_file_read_line(path, function, capacity);
-}
-
-bool cairn_preload_drop(cairn_program *program, const cairn_run_options *options, const char *load_error,
-                        cairn_console *console)
-{
-    char function[100];
-
-    if (!program->is_preloaded) {
-        return false;
-    }
-    if (load_error != NULL && options->preload != CAIRN_PRELOAD_YES && !is_required(options)) {
-        cairn_console_print(console, CAIRN_NOTE, "%s; restarting without libcairnmpi", load_error);
-    } else if (program->may_drop_preload && cairn_preload_read_missing(options->dir, function, sizeof function)) {
-        cairn_console_print(console, CAIRN_NOTE,
-                            "%s has called %s, which libcairnmpi does not have; restarting without libcairnmpi",
-                            program->name, function);
-    } else {
-        return false;
-    }
-    program->is_preloaded = false;
-    (void)list_libraries(program, options); /* the run can do without the guard */
-    return true;
 }

@@ -109,24 +109,6 @@ const char *cairn_program_behind_env(const cairn_program *program, const char *c
     return "";
 }
 
-bool cairn_is_interpreted(const char *executable)
-{
-    static const char *const interpreters[] = {"python", "pypy", "julia", "Rscript"};
-    char path[CAIRN_PATH_BYTES];
-    char head[256] = "";
-    bool found = false;
-
-    if (cairn_find_in_path(executable, path)) {
-        (void)cairn_file_read_start(path, head, sizeof head);
-    }
-    head[cairn_starts_with(head, "#!") ? strcspn(head, "\n") : 0] = '\0';
-    for (size_t i = 0; i < CAIRN_COUNT_OF(interpreters); i++) {
-        found = found || cairn_starts_with(cairn_path_base(executable), interpreters[i]) ||
-                strstr(cairn_path_base(head), interpreters[i]) != NULL;
-    }
-    return found;
-}
-
 bool cairn_is_launcher_name(const char *name)
 {
     static const char *const names[] = {"mpirun",       "mpiexec",       "mpirun.openmpi", "mpiexec.openmpi",

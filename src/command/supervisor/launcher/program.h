@@ -22,13 +22,10 @@ typedef struct cairn_program {
 
     /* Set by preload.h. */
     cairn_program_kind kind;
-    bool may_be_serial;             /* nothing shows that it uses MPI */
-    bool uses_gpu;                  /* it is linked with the library of one */
-    bool is_preloaded;              /* with libcairnmpi */
-    bool has_guard;                 /* src/transparent/guard is preloaded */
-    bool may_drop_preload;          /* if it calls a function that libcairnmpi lacks */
-    char library[CAIRN_PATH_BYTES]; /* the path of libcairnmpi */
-    char *preload_list;             /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
+    bool may_be_serial; /* nothing shows that it uses MPI */
+    bool uses_gpu;      /* it is linked with the library of one */
+    bool has_guard;     /* src/transparent/guard is preloaded */
+    char *preload_list; /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
 
     char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */
     cairn_inspection found;           /* in its executable */
@@ -42,10 +39,6 @@ bool cairn_program_find(cairn_program *program, const cairn_run_options *options
 
 /* Looks through `env NAME=VALUE... PROGRAM`. Returns "" if env has options or sets LD_*. */
 const char *cairn_program_behind_env(const cairn_program *program, const char *const *job);
-
-/* Whether the executable is an interpreter with MPI bindings, such as Python, or a script of
- * one. */
-bool cairn_is_interpreted(const char *executable);
 
 /* Whether a command of this name, without a directory, is mpirun, srun or one of their kind. */
 bool cairn_is_launcher_name(const char *name);

@@ -367,44 +367,6 @@ static void parse_srun_error(cairn_report *report, const char *line)
     }
 }
 
-/* "ERROR: ld.so: object '...' from LD_PRELOAD cannot be preloaded (REASON): ignored."
- * For a dependency: "./program: error while loading shared libraries: REASON". */
-static void parse_loader(cairn_report *report, const char *line)
-{
-    const char *reason = after(line, " cannot be preloaded (");
-    const char *const end = reason == NULL ? NULL : strstr(reason, "): ignored");
-
-    if (strstr(line, CAIRN_GUARD_NAME) != NULL) { /* a rank runs as well without it */
-        return;
-    }
-    if (end != NULL) {
-        report->preload_ignored = true;
-    } else {
-        reason = after(line, ": error while loading shared libraries: ");
-    }
-    if (reason != NULL && report->load_error[0] == '\0') {
-        const size_t length = end != NULL ? (size_t)(end - reason) : strlen(reason);
-
-        (void)snprintf(report->load_error, sizeof report->load_error, "%.*s", (int)length, reason);
-    }
-}
-
-/* Bindings of another release of Open MPI fail before Cairn's code runs, with
- * "./program: symbol lookup error: /opt/lib/libmpi_mpifh.so.40: undefined symbol:
- * PMPIX_Comm_revoke". */
-static void parse_other_mpi(cairn_report *report, const char *line)
-{
-    const char *const library = after(line, CAIRN_LOOKUP_ERROR);
-    const char *const name = library != NULL ? strstr(library, "/libmpi_") : NULL;
-    const int length = library != NULL ? (int)strcspn(library, ":") : 0;
-
-    if (report->replaces_libmpi && name != NULL && name < library + length) {
-        (void)snprintf(report->other_mpi, sizeof report->other_mpi,
-                       "the program has loaded %.*s, " CAIRN_OTHER_MPI_CURE, length, library,
-                       cairn_other_mpi_advice(CAIRN_MPI_OPEN_MPI));
-    }
-}
-
 /* Open MPI and MPICH print these about the variables of companion/relay/environment.c. */
 void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t bytes)
 {
@@ -436,16 +398,9 @@ static void parse_backtrace(cairn_report *report, const char *line)
     }
 }
 
-void cairn_report_parse_linker(cairn_report *report, const char *line)
-{
-    parse_loader(report, line);
-    parse_other_mpi(report, line);
-}
-
 void cairn_report_parse_line(cairn_report *report, const char *line)
 {
     parse_backtrace(report, line);
-    cairn_report_parse_linker(report, line);
     parse_mpi_error(report, line);
     parse_signal(report, line);
     parse_orte_state(report, line);

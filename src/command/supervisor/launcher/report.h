@@ -8,8 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CAIRN_GUARD_NAME   "libcairn-guard.so"
-#define CAIRN_LOOKUP_ERROR ": symbol lookup error: "
+#define CAIRN_GUARD_NAME "libcairn-guard.so"
 
 /* How a rank has ended. mpirun reports this for every rank only while failures are tolerated. */
 typedef struct cairn_rank_end {
@@ -21,7 +20,6 @@ typedef struct cairn_rank_end {
 typedef struct cairn_report {
     bool tasks_are_ranks; /* as in cairn_launcher */
     bool is_mpich;        /* the carrier is, so hydra/messages.h applies */
-    bool replaces_libmpi; /* a preloaded library of Cairn brings its own */
 
     /* The failure for which the launcher has ended the job. */
     int32_t failed_rank;
@@ -60,8 +58,6 @@ typedef struct cairn_report {
     bool memory_kill;  /* Slurm has seen the kernel kill a process for lack of memory */
     bool host_lost;
     char lost_host[CAIRN_HOST_NAME_BYTES];
-    char load_error[200];   /* why the loader of some host cannot load a library */
-    bool preload_ignored;   /* that library is libcairnmpi, and the program runs without it there */
     uint64_t lock_failures; /* UCX has failed to register memory, because of RLIMIT_MEMLOCK */
 } cairn_report;
 
@@ -79,8 +75,6 @@ int cairn_report_crash(const cairn_report *report);
 
 /* Parses a line, without its newline. */
 void cairn_report_parse_line(cairn_report *report, const char *line);
-/* Notes only the dynamic linker's errors, which may share a line with the job's own text. */
-void cairn_report_parse_linker(cairn_report *report, const char *line);
 /* Looks in any output of the job for a program that has started its own MPI under --transparent. */
 void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t bytes);
 /* Parses a message between two rules of dashes. Returns false if it should be shown to the user,

@@ -73,19 +73,6 @@ int32_t cairn_evidence_failed_wrapper(const cairn_evidence *evidence, int *exit_
     return -1;
 }
 
-bool cairn_evidence_load_error(const cairn_evidence *evidence, char *text, size_t capacity)
-{
-    const cairn_program *const program = evidence->plan->program;
-
-    if (!program->is_preloaded || evidence->report.load_error[0] == '\0' ||
-        evidence->ranks.joined == evidence->ranks.count) {
-        return false;
-    }
-    (void)snprintf(text, capacity, "some host cannot start %.60s with %.120s (%s)", cairn_path_base(program->name),
-                   program->library, evidence->report.load_error);
-    return true;
-}
-
 /* ---------------------------------------------------------------- the debug log */
 
 #define DEBUG_RANKS_MAX 16

@@ -32,9 +32,6 @@ int32_t cairn_evidence_finished_rank(const cairn_evidence *evidence);
 int32_t cairn_evidence_pending_wrapper(const cairn_evidence *evidence); /* is not known to have ended */
 int32_t cairn_evidence_failed_wrapper(const cairn_evidence *evidence, int *exit_status);
 
-/* If ranks are missing because a host cannot load libcairnmpi, describes that and returns true. */
-bool cairn_evidence_load_error(const cairn_evidence *evidence, char *text, size_t capacity);
-
 /* Writes a launch's verdict to the debug log, with the evidence on which it rests. */
 void cairn_evidence_debug(const cairn_evidence *evidence, const cairn_verdict *verdict);
 

@@ -159,10 +159,6 @@ static cairn_verdict weigh_loss(const cairn_evidence *e, cairn_verdict loss, int
 {
     const int32_t failed = find_nonzero_exit(&e->ranks);
 
-    /* An unmodified program would start from the beginning, and crash again. */
-    if (e->plan->program->is_preloaded && cairn_is_crash(signal)) {
-        return cairn_verdict_failed(SIGNAL_STATUS + signal, "%s", loss.text);
-    }
     if (!cairn_evidence_all_finishing(e)) {
         return loss;
     }
@@ -225,9 +221,7 @@ static cairn_verdict judge_success(const cairn_evidence *e)
         return exited(e, failed, e->ranks.of[failed].exit);
     }
     if (premature >= 0) {
-        /* mpirun would have failed after exit(0), so this was MPI_Abort with 0. */
-        return e->plan->program->is_preloaded && report->signal <= 0 ? CAIRN_VERDICT(DONE)
-                                                                     : exited_prematurely(e, premature);
+        return exited_prematurely(e, premature);
     }
     for (uint32_t i = 0; i < e->ranks.count; i++) {
         const cairn_heartbeat *const rank = &e->ranks.of[i];
@@ -286,13 +280,6 @@ static cairn_verdict judge_unjoined(const cairn_evidence *e)
                                 program, status);
 }
 
-/* Whether an exit status is an unmodified program's own: it has returned from MPI_Finalize. */
-static bool is_own_status(const cairn_evidence *e, int32_t rank)
-{
-    return e->plan->program->is_preloaded && rank >= 0 && (uint32_t)rank < e->ranks.count &&
-           e->ranks.of[rank].phase == CAIRN_PHASE_FINISHED;
-}
-
 /* A container's runtime, like a script, turns the signal that ends its child into an exit status. */
 static bool has_died_behind_wrapper(const cairn_evidence *e, int32_t rank)
 {
@@ -317,7 +304,7 @@ static cairn_verdict judge_failure(const cairn_evidence *e)
         return exited_prematurely(e, find_premature_exit(ranks));
     }
     /* That rank had done its work when it saw another one fail. */
-    if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e) && !is_own_status(e, rank)) {
+    if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e)) {
         return weigh_loss(e, cairn_verdict_restart("a rank was lost"), 0);
     }
     const int signal = status - SIGNAL_STATUS;

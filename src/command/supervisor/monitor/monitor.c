@@ -124,7 +124,6 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
         cairn_monitor_free(m);
         return NULL;
     }
-    m->evidence.report.replaces_libmpi = plan->program->is_preloaded;
     m->evidence.report.is_mpich = cairn_carrier.is_mpich;
     beat_file_prepare(options->dir);
     cairn_ranks_listen(&m->evidence.ranks, options->dir, plan->run_id);
@@ -216,7 +215,7 @@ static void forward_requests(cairn_monitor *m)
         control->snapshot_requested = false;
         forward_sigusr1(m);
     }
-    const bool has_nothing_to_save = ranks->joined == 0 || program->is_preloaded || control->options->own_restart;
+    const bool has_nothing_to_save = ranks->joined == 0 || control->options->own_restart;
 
     if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED && has_nothing_to_save) {
         cairn_shutdown_terminate(&control->shutdown, &m->evidence);
@@ -334,7 +333,7 @@ static void warn_if_unwatched(cairn_monitor *m, bool is_due)
         m->has_warned_of_watch = true;
         cairn_console_print(m->console, CAIRN_WARNING,
                             "--watch has seen no rank: if %s starts an MPI program that does not link Cairn, "
-                            "add --mpi=yes",
+                            "leave out --named-state and --resume-with",
                             plan->program->name);
     }
 }

@@ -114,7 +114,7 @@ static void check_reply(cairn_requests *requests, uint64_t recorded)
 static const char *obstacle(const cairn_evidence *evidence)
 {
     if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
-        return "the program protects no state, and was started without --transparent";
+        return "the program protects no state, and runs with its own MPI";
     }
     /* The steps of a script cannot begin without its snapshots, although no resume uses those. */
     if (evidence->plan->options->own_restart && !evidence->plan->options->kind.is_script) {

@@ -1,6 +1,5 @@
 #include "command/supervisor/monitor/stall.h"
 
-#include "command/supervisor/companion.h"
 #include "command/supervisor/monitor/processes.h"
 #include "foundation/base/text.h"
 
@@ -64,7 +63,7 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
     const double timeout = evidence->plan->options->hang_timeout;
 
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
-        return !program->is_preloaded; /* the user has been told at the start */
+        return true; /* the user has been told at the start */
     }
     /* A program that is linked with Cairn may still be loading. */
     if (program->kind != CAIRN_PROGRAM_UNKNOWN ||
@@ -76,8 +75,7 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
         return false;
     }
     cairn_console_print(console, CAIRN_NOTE,
-                        "%s does not use Cairn: it has no snapshots, and a hang will not be detected%s", program->name,
-                        cairn_companion_hint(evidence->plan->options));
+                        "%s does not use Cairn: it has no snapshots, and a hang will not be detected", program->name);
     return true;
 }
 

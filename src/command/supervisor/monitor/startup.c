@@ -126,13 +126,7 @@ cairn_verdict cairn_startup_check(cairn_startup_watch *watch, const cairn_eviden
 {
     const cairn_launch_plan *const plan = evidence->plan;
     const bool is_stopping = evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE;
-    cairn_verdict verdict = {.outcome = CAIRN_OUTCOME_FAILED, .exit_status = CAIRN_EXIT_USAGE};
 
-    /* The ranks that have libcairnmpi would wait forever for those that run without it. */
-    if (!is_stopping && evidence->report.preload_ignored &&
-        cairn_evidence_load_error(evidence, verdict.text, sizeof verdict.text)) {
-        return verdict;
-    }
     /* UCX tries for ever to register its first buffers. After a few failures, Open MPI may still
      * choose another transport. */
     if (!is_stopping && evidence->ranks.joined == 0 &&
@@ -142,9 +136,10 @@ cairn_verdict cairn_startup_check(cairn_startup_watch *watch, const cairn_eviden
     /* Its MPI_COMM_WORLD includes the spares, so it would compute another job's answer. */
     if (!is_stopping && plan->options->in_place && evidence->ranks.joined == 0 &&
         runs_mpi_alone(watch, evidence, now)) {
-        return cairn_verdict_failed(CAIRN_EXIT_USAGE,
-                                    "%s uses MPI without Cairn, and would use the spares as ranks: add --mpi=yes",
-                                    plan->program->name);
+        return cairn_verdict_failed(
+            CAIRN_EXIT_USAGE,
+            "%s uses MPI without Cairn, and would use the spares as ranks: leave out --named-state and --resume-with",
+            plan->program->name);
     }
     return cairn_run_tolerates_failures(plan->options) ? check_joining(watch, evidence, now) : CAIRN_VERDICT(NONE);
 }

@@ -235,6 +235,18 @@ static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
     (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
 }
 
+void cairn_agent_note_libcairn(void)
+{
+    const cairn_tree_control *const control = cairn_agent_attach();
+
+    if (control != NULL && control->script.dir[0] == '\0' && !control->script.is_step) {
+        cairn_self.control->has_wrong_form = true;
+        refuse(CAIRN_EXIT_USAGE, program_invocation_short_name,
+               "is linked with Cairn, and saves its own state. Start its wrapper with: cairn run --named-state -n N -- "
+               "COMMAND");
+    }
+}
+
 void cairn_agent_need_own_mpi(void)
 {
     if (cairn_agent_attach() != NULL) {

@@ -91,10 +91,10 @@ else
     expect_text protected.files "^$prefix/libexec/cairn/carrier/lib/libfabric" "the archive's libfabric"
 fi
 
-echo "- without libcairnmpi the spares would be ranks"
-run "${user[@]}" cairn run -n 1 --spares 1 --dir refused -- ./steps gates 1
-expect_code 2 "--spares without --transparent"
-expect_text "$err" 'the archive of Cairn has none: add --transparent' "--spares without --transparent"
+echo "- with the program's own MPI the spares would be ranks"
+run "${user[@]}" cairn run -n 1 --spares 1 --resume-with 1 --dir refused -- ./steps gates 1
+expect_code 2 "--spares with --resume-with"
+expect_text "$err" '--spares does not work with steps' "--spares with --resume-with"
 
 echo "- settings and libraries of another MPI"
 mkdir other .openmpi

@@ -26,7 +26,7 @@ LIMITS = [("NOFILE", 256), ("STACK", 1 << 20), ("STACK", 1 << 30), ("CPU", 1000)
 WRAPPERS = [["nohup"], ["nice"], ["env", "-i"], ["time", "-o", "/dev/null"], ["setsid", "-w"],
             ["stdbuf", "-oL"], ["sh", "-c", '"$@"; exit', "sh"],
             ["taskset", "-c", str(min(os.sched_getaffinity(0)))]]
-OPTIONS = [[], [], [], [], ["run"], ["--kill", "0@1000"], ["--spares", "1"], ["--container", "env"]]
+OPTIONS = [[], [], [], [], [], ["--kill", "0@1000"], ["--spares", "1"], ["--container", "env"]]
 ENDS = [("exit", status) for status in (0, 0, 0, 0, 0, 0, 1, 3, 66, 70, 75, 130, 137, 255)]
 ENDS += [("raise", int(number)) for number in (signal.SIGTERM, signal.SIGSEGV, signal.SIGPIPE)]
 

@@ -34,7 +34,7 @@ expect_same_calls mpirun -n 1
 
 build_with mpicc
 expect_same_calls mpirun -n 1
-expect_same_calls run -n 1 --mpi yes --spares 1 --
+expect_same_calls run --named-state -n 1 --spares 1 -- "${on_libcairnmpi[@]}"
 
 # The libraries below MPICH allocate, by amounts that depend on the environment. So this one has
 # only the names by which Cairn knows MPICH, and a function that the front lacks.

@@ -57,7 +57,7 @@ grep -m 5 '^phase' "$room/reference.out" | diff - <(grep '^phase' "$room/shown")
 what="branch"
 run "${as_user[@]}" "$cairn" run --transparent -n 2 --dir "$dir.2" --from "$dir" -- "${steps[@]}"
 expect_code 2 "$what"
-expect_text "$err" 'does not work with --transparent' "$what"
+expect_text "$err" 'does not work with snapshots of whole processes' "$what"
 
 what="go back, and finish"
 open_gates

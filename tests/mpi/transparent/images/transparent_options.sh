@@ -15,16 +15,16 @@ refuses() {
 }
 
 echo "- options that cannot work are refused, with a reason"
-for option in --survive '--hang-timeout 5' '--kill 0@50%' '--mpi yes' --from-finished; do
+for option in --survive '--hang-timeout 5' '--kill 0@50%' --from-finished; do
     read -ra words <<<"$option"
-    refuses "${words[0]}.* does not work with --transparent: [A-Za-z]" -n 2 "${words[@]}" -- "$program"
+    refuses "${words[0]}.* does not work with snapshots of whole processes: [A-Za-z]" -n 2 "${words[@]}" -- "$program"
     run "${as_user[@]}" "$cairn" --dir "$dir" "${words[@]}" mpirun -n 2 "$program"
     expect_code 2 "$option before mpirun"
     expect_no_text "$err" transparent "$option before mpirun"
 done
 refuses "mpirun's --tag-output does not work" --mpirun-args '--map-by node --tag-output' -- "$program"
-run "$cairn" run -n 1 --ignore-cpu-features --dir "$dir" -- "$program"
-expect_text "$err" 'ignore-cpu-features is for --transparent' "--ignore-cpu-features alone"
+run "$cairn" run --named-state -n 1 --ignore-cpu-features --dir "$dir" -- "$program"
+expect_text "$err" 'ignore-cpu-features is for unmodified programs' "--ignore-cpu-features alone"
 refuses 'no-such-program: not found' -- no-such-program
 refuses 'cairn-companion: not found' -- cairn-companion
 
@@ -53,14 +53,7 @@ cairn="$room/a tree/bin/cairn" refuses 'this installation of Cairn has no cairn-
 cp -R "$build/libexec" "$room/a tree/"
 cairn="$room/a tree/bin/cairn" refuses 'without a space or a colon' -- "$program"
 
-echo "- without the option, one message names it"
-fresh
-run "${as_user[@]}" "$cairn" run -n 1 --dir "$dir" -- "$program"
-expect_code 0 "without the option"
-expect_text "$err" '^cairn: run: plain_streams runs unmodified: .*; to checkpoint it' "without the option"
-[ "$(grep -cv '^cairn: run: done' "$err")" -eq 1 ] || fail "without the option: there is more than one message"
-
-echo "- a run is the user's program, with this option and this number of ranks"
+echo "- a run is the user's program, with this engine and this number of ranks"
 fresh
 cp "$program" "$work/solver"
 job=(./solver text=before gate=1 text=after)
@@ -82,9 +75,9 @@ contents() {
 contents >"$room/before"
 refuses 'was started with --transparent -n 2: resume it in the same way' -n 3 -- "${job[@]}"
 refuses 'different arguments \(./solver' -n 2 -- "${job[@]}" kinds
-run "${as_user[@]}" "$cairn" run -n 2 --dir "$dir" -- "${job[@]}"
-expect_code 2 "resuming without the option"
-expect_text "$err" 'was started with --transparent -n 2' "resuming without the option"
+run "${as_user[@]}" "$cairn" run --named-state -n 2 --dir "$dir" -- "${job[@]}"
+expect_code 2 "resuming as named state"
+expect_text "$err" 'was started with --transparent -n 2' "resuming as named state"
 contents | cmp -s - "$room/before" || fail "a refused command has changed DIR"
 
 echo "- it resumes although the program was replaced, and although it was removed"

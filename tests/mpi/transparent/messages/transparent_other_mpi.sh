@@ -25,7 +25,7 @@ stand_in strange PMPI_Abi_get_fortran_booleans PMPI_Comm_c2f # as the libmpi of 
 # refuses PATTERN ARGUMENT...
 refuses() {
     fresh
-    run "${as_user[@]}" "$cairn" run --dir "$dir" -n 2 "${@:2}"
+    run "${as_user[@]}" "$cairn" run --named-state --dir "$dir" -n 2 "${@:2}"
     expect_code 2 "${*:2}"
     expect_text "$err" "^cairn: run: $1" "${*:2}"
     expect_no_text "$err" "own failure|; restart " "${*:2}"
@@ -67,7 +67,7 @@ expect_code 0 "a job script"
 [ -e "$work/ran" ] || fail "a job script's command has not run"
 
 echo "- Cairn's own MPI passes the guard, also in a module"
-run "${as_user[@]}" "$cairn" run --dir "$dir.own" -n 1 -- "$room/host" local "$room/own.so"
+run "${as_user[@]}" "$cairn" run --named-state --dir "$dir.own" -n 1 -- "$room/host" local "$room/own.so"
 expect_code 0 "Cairn's MPI in a module"
 
 echo "- a program that has lost LD_PRELOAD"

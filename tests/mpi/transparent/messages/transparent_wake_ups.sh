@@ -13,7 +13,8 @@ idle=$build/bin/mpi_idle
 # begin_resting NAME OPTION... -- PROGRAM...: the runs rest side by side, since each takes 4 s to
 # reach its longest pauses.
 begin_resting() {
-    "$cairn" run --dir "$room/$1" -n 2 --interval off "${long_grace[@]}" "${@:2}" >"$room/$1.log" 2>&1 </dev/null &
+    "$cairn" run --named-state --dir "$room/$1" -n 2 \
+        --interval off "${long_grace[@]}" "${@:2}" >"$room/$1.log" 2>&1 </dev/null &
     pids[$1]=$!
     started+=("$!")
 }

@@ -97,7 +97,7 @@ expect_text "$screen" 'the sum is 600007' "$what"
 
 what="Ctrl-Z while the output waits for a reader that is paused too"
 echo "- $what"
-start 'cairn run -n 1 --dir $D-yes -- yes | { head -c 100000 >/dev/null && : >read && sleep 1000; }'
+start 'cairn run --named-state -n 1 --dir $D-yes -- yes | { head -c 100000 >/dev/null && : >read && sleep 1000; }'
 await "the first output" test -e "$work/read"
 dir=$dir-yes await "a full pipe" is_writing
 dir=$dir-yes pause
