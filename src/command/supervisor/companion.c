@@ -39,13 +39,6 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
     return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this installation of Cairn has no " COMPANION);
 }
 
-const char *cairn_companion_hint(const cairn_run_options *options)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return options->hint != NULL && cairn_companion_find(path, NULL) == CAIRN_OK ? options->hint : "";
-}
-
 /* Refuses what the chooser would refuse (src/transparent/chooser). */
 static cairn_status check_front(const char *executable, const cairn_inspection *found, cairn_error *error)
 {
@@ -91,8 +84,8 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
      * snapshots. */
     if (cairn_is_container_runtime(name) && !cairn_container_is_known(name) && !options->kind.is_part) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "--transparent: a program behind %s cannot be saved. Give the container's command as an "
-                          "option: --container '%s ...' -- PROGRAM",
+                          "a program behind %s cannot be saved. Give the container's command as an "
+                          "option: --container '%s ...' -- PROGRAM. If it names its state: cairn run --named-state ...",
                           name, name);
     }
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
@@ -138,7 +131,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
         return CAIRN_OK;
     }
     if (found.missing > 0) {
-        cairn_inspection_describe_gap(&found, "Cairn", gap, sizeof gap);
+        cairn_inspection_describe_gap(&found, gap, sizeof gap);
         cairn_console_print(console, CAIRN_NOTE, "%s; such a call ends the job", gap);
     }
     program->kind = CAIRN_PROGRAM_TRANSPARENT;

@@ -9,10 +9,6 @@
 /* Whether this build and installation have --transparent; the error says why not. */
 cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *error);
 
-/* For the end of a message about a program without snapshots: names the option, or is "" if it is
- * missing. */
-const char *cairn_companion_hint(const cairn_run_options *options);
-
 /* NULL, unless this is a static program that cannot run under a companion. Then what to do. */
 const char *cairn_companion_static_cure(const cairn_inspection *found);
 

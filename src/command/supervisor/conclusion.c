@@ -4,7 +4,6 @@
 
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/launcher/layout.h"
-#include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/own_mpi.h"
 #include "command/supervisor/restart/own_restart.h"
@@ -118,15 +117,6 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
 }
 
 /* ---------------------------------------------------------------- the actions */
-
-/* Returns whether libcairnmpi has caused the failure, and the job can be launched without it. */
-static bool drop_preload(supervisor *s, const cairn_evidence *evidence)
-{
-    char text[400];
-    const bool has_load_error = cairn_evidence_load_error(evidence, text, sizeof text);
-
-    return cairn_preload_drop(&s->program, &s->options, has_load_error ? text : NULL, &s->console);
-}
 
 int cairn_supervisor_sync_output(supervisor *s, int exit_status)
 {
@@ -249,13 +239,12 @@ static bool check_hosts(supervisor *s)
 static void suggest_debugger(supervisor *s, uint64_t step, uint32_t rank, uint64_t snapshot)
 {
     const char *const dir = s->options.dir;
-    char words[80] = "";
+    char words[80] = "debug";
     char command[CAIRN_SHELL_COMMAND_BYTES];
 
     if (snapshot == 0 || cairn_is_rehearsed(dir) || cairn_debugging_read(dir).is_on) {
         return;
     }
-    (void)cairn_text_append(words, sizeof words, "%sdebug", cairn_names_program("debug") ? "--" : "");
     if (cairn_step_count(dir) > 0) {
         (void)cairn_text_append(words, sizeof words, " --step %" PRIu64, step);
     }
@@ -298,8 +287,6 @@ static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cair
         }
         return 0;
     }
-    case CAIRN_END_DROP_PRELOAD:
-        return drop_preload(s, evidence);
     case CAIRN_END_COUNT_COSTS:
         cairn_costs_add_launch(&s->costs, &evidence->ranks, evidence->plan->placement.slots);
         return 0;

@@ -103,8 +103,8 @@ static cairn_status check(const cairn_run_options *options, const cairn_program 
     }
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "--undo-files: %s names no state, so it has no snapshots; --transparent saves it, and rolls "
-                          "its files back too",
+                          "--undo-files: %s names no state, so it has no snapshots. Without the option, it is saved "
+                          "whole, and its files roll back too",
                           program->name);
     }
     return CAIRN_OK;

@@ -3,13 +3,11 @@
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/limits.h"
-#include "command/cli/run/line.h"
 #include "command/cli/run/recall.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
 #include "command/cli/run/time_limit.h"
 #include "command/cli/runs/choice.h"
-#include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/build_tool.h"
@@ -48,11 +46,9 @@ typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
     char resume_command[CAIRN_SHELL_COMMAND_BYTES];
-    char hint[RUN_LINE_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_strings resumed_job;
-    run_mode mode;
     bool implies_script;
 } command_line;
 
@@ -73,11 +69,6 @@ static int resolve_job(command_line *line)
         return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
     }
     options->resume_arguments = (const char *const *)line->resume_arguments;
-    if (settings->mpi != NULL) {
-        options->preload = strcmp(settings->mpi, "auto") == 0  ? CAIRN_PRELOAD_AUTO
-                           : strcmp(settings->mpi, "yes") == 0 ? CAIRN_PRELOAD_YES
-                                                               : CAIRN_PRELOAD_NO;
-    }
     return CONTINUE;
 }
 
@@ -119,7 +110,7 @@ static bool resolve_launcher_run(run_settings *settings)
     const bool has_number = cairn_strings_find(&settings->given, "processes") != NULL;
     uint32_t ranks = 0;
 
-    if (!settings->transparent || settings->script || !run_takes_launcher(options, settings->is_in_front, &ranks) ||
+    if (!settings->transparent || settings->script || !run_takes_launcher(options, &ranks) ||
         (has_number && options->ranks > 1 && options->ranks != ranks)) {
         return false;
     }
@@ -144,21 +135,13 @@ static int resolve_kind(command_line *line)
                       "of ranks",
                       options->ranks);
     }
-    if (settings->transparent && !settings->script && options->ranks <= 1 && !options->has_changed_mode) {
-        line->mode = run_choose_mode(options);
-    }
-    line->implies_script = line->mode != RUN_AS_RANKS;
-    if (settings->script && settings->may_be_wrapper && run_may_guess(options)) {
-        line->mode = RUN_AS_GUESSED_SCRIPT;
-    }
-    /* `cairn resume` has its --script from the earlier start. */
-    options->is_guess = line->mode == RUN_AS_GUESSED_SCRIPT ||
-                        (settings->script && settings->usage != &cairn_run_usage && run_has_guessed(options->dir));
+    line->implies_script =
+        settings->transparent && !settings->script && options->ranks <= 1 && run_implies_script(options);
     settings->script = settings->script || line->implies_script;
     options->kind = kind_of(settings);
     if (options->kind.is_script) {
         options->ranks = 1;
-        options->shows_no_launcher = options->kill_count > 0 && run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
+        options->shows_no_launcher = !run_is_launcher(options->job);
         return CONTINUE;
     }
     if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->kind.saves_processes) {
@@ -403,7 +386,7 @@ static int resolve_hook(command_line *line)
         return options->hook_timeout > 0 ? REFUSE("--hook-timeout needs --hook") : CONTINUE;
     }
     if (!options->kind.saves_processes) {
-        return REFUSE("--hook is for --transparent");
+        return REFUSE("--hook is for unmodified programs");
     }
     if (strcmp(options->hook, "cuda") == 0) {
         return CONTINUE;
@@ -423,19 +406,20 @@ static int check_transparent(command_line *line)
     bool kills_by_progress = false;
 
     if (options->pause_clock && !options->kind.saves_processes) {
-        return REFUSE("--pause-clock is for --transparent");
+        return REFUSE("--pause-clock is for unmodified programs");
     }
     if (options->new_lines && options->all_lines) {
         return REFUSE("--new-lines and --all-lines contradict each other: choose one");
     }
     if (options->close_connections && !options->kind.saves_processes) {
-        return REFUSE("--close-connections is for --transparent");
+        return REFUSE("--close-connections is for unmodified programs");
     }
     if (options->container != NULL && !options->kind.saves_processes) {
-        return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
+        return REFUSE(
+            "--container is for unmodified programs; otherwise put the container's command before the program");
     }
     if (!options->kind.saves_processes) {
-        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for --transparent") : CONTINUE;
+        return options->ignore_cpu_features ? REFUSE("--ignore-cpu-features is for unmodified programs") : CONTINUE;
     }
     for (uint32_t i = 0; i < options->kill_count; i++) {
         kills_by_progress = kills_by_progress || options->kills[i].is_percent;
@@ -453,16 +437,16 @@ static int check_transparent(command_line *line)
          "--wait-timeout"},
         {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
-        {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
         {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
         {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
     };
-    const char *const mode =
-        line->settings.is_in_front || options->kind.is_script ? "snapshots of whole processes" : "--transparent";
+    const char *const mode = "snapshots of whole processes";
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
         if (conflicts[i].is_given) {
-            return REFUSE("%s does not work with %s: %s", conflicts[i].option, mode, conflicts[i].reason);
+            return REFUSE("%s does not work with %s: %s. A wrapper of a program that names its state needs `cairn run "
+                          "--named-state`",
+                          conflicts[i].option, mode, conflicts[i].reason);
         }
     }
     return check_streams(line, mode);
@@ -502,7 +486,6 @@ static int describe(command_line *line)
     cairn_error error;
 
     options->resume_command = cairn_shell_command(line->resume_command, "resume", options->dir);
-    options->hint = run_line_hint(line->hint, &line->settings);
     options->free_finished = line->settings.is_in_front ? contents_remove_snapshots : NULL;
     options->invocation = &line->invocation;
     if (!run_describe(&line->settings, &line->invocation)) {
@@ -546,15 +529,14 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
     return status;
 }
 
-/* Sets *is_changed if the job is to be started again, in the new *mode. */
-static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
+static int start(const run_settings *settings)
 {
     static line_step *const steps[] = {
         resolve_job,         resolve_dir,      resolve_from,          resolve_kind,      check_limits,
         resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent, resolve_hook,
         check_undo_files,    check_others,     leave_requeued_script, describe,          redirect_job_files,
         make_resumed_job};
-    command_line line = {.settings = *settings, .mode = *mode};
+    command_line line = {.settings = *settings};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
     if (status == CONTINUE) {
@@ -562,12 +544,6 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
         const cairn_run_options options = of_run->kind.is_script ? cairn_script_options(of_run) : *of_run;
 
         status = cairn_supervise(&options);
-        *is_changed = status == CAIRN_EXIT_USAGE && options.kind.saves_processes && run_may_change_mode(&options) &&
-                      settings->run.ranks <= 1 && (!options.kind.is_script || line.mode == RUN_AS_GUESSED_SCRIPT);
-        *mode = line.mode;
-        if (*is_changed) {
-            *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
-        }
     }
     cairn_strings_free(&line.resumed_job);
     cairn_job_files_release(&line.settings.run.job_files);
@@ -597,19 +573,17 @@ int run_check_for_script(const run_settings *settings)
     return take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 }
 
-/* The next attempt of --own-restart continues the last one, and keeps its mode. */
+/* The next attempt of --own-restart continues the last one. */
 static void prepare_attempt(cairn_run_options *options)
 {
-    options->has_changed_mode = true;
+    options->is_next_attempt = true;
     options->start_over = false;
     options->kill_count = 0;
 }
 
-/* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
 static int start_in_dir(const run_settings *settings)
 {
     run_settings next = *settings;
-    run_mode mode = RUN_AS_RANKS;
     cairn_attempts attempts = {0};
     cairn_error error;
 
@@ -623,37 +597,16 @@ static int start_in_dir(const run_settings *settings)
     CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s begins as process %d (commit %s)", settings->usage->name, (int)getpid(),
                 cairn_source_commit);
     next.run.attempts = &attempts;
-    for (;;) {
-        bool is_changed = false;
-        const int status = start(&next, &mode, &is_changed);
+    int status = start(&next);
 
-        if (status == CAIRN_BEGINS_AGAIN) {
-            prepare_attempt(&next.run);
-            continue;
-        }
-        cairn_nodelist_free(&attempts.lost);
-        if (!is_changed) {
-            CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
-            cairn_debug_end();
-            return status;
-        }
-        cairn_cli_begin_message(settings->usage->name);
-        fprintf(stderr, "starting again %s\n", mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
-        if (settings->may_be_wrapper && mode == RUN_AS_RANKS) {
-            cairn_debug_end();
-            return RUN_WRONG_GUESS;
-        }
-        next.run.has_changed_mode = true;
+    while (status == CAIRN_BEGINS_AGAIN) {
+        prepare_attempt(&next.run);
+        status = start(&next);
     }
-}
-
-static bool has_run(const char *dir, const void *run)
-{
-    cairn_run_record *record = NULL;
-    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && strcmp(record->run, run) == 0;
-
-    cairn_run_record_free(record);
-    return has;
+    cairn_nodelist_free(&attempts.lost);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
+    cairn_debug_end();
+    return status;
 }
 
 /* The kind of a run may depend on its DIR, which is not chosen yet. */
@@ -724,10 +677,6 @@ int run_start(const run_settings *settings)
     runs_choice_end(&choice, status);
     cairn_invocation_free(&remembered);
     cairn_strings_free(&placed.given);
-    if (status == RUN_WRONG_GUESS && choice.has_made_dir &&
-        settings->run.dir == NULL) { /* a run with ranks may have another default DIR */
-        (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
-    }
     cairn_build_tool_exit(status);
     return status;
 }

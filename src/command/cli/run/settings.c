@@ -87,6 +87,9 @@ static int refuse_option(const run_settings *settings, const cairn_getopt *known
     if (id == '?' && strstr(of_mpirun, name) != NULL) {
         return REFUSE("%s is an option of mpirun: put it, with its value, into --mpirun-args '...'", word);
     }
+    if (id == '?' && strcmp(word, "--debug") == 0) {
+        return REFUSE("--debug: no such option; did you mean cairn debug?");
+    }
     if (id == ':' && cairn_starts_with(word, "-n")) {
         return REFUSE("%s: the number of ranks is missing", word);
     }
@@ -151,6 +154,10 @@ int run_read_options(run_settings *settings, int argc, char **argv, const char *
         }
         if (id == '?' || id == ':') {
             return refuse_option(settings, &known, id, argv);
+        }
+        if (id == OPTION_MPI) {
+            return REFUSE("--mpi: no such option; leave it out. The MPI calls of an unmodified program go through "
+                          "Cairn, unless `cairn run` has --resume-with");
         }
         status = run_take_option(settings, cairn_usage_option(settings->usage, id), optarg);
     }

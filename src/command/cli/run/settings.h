@@ -5,13 +5,13 @@
 #include "command/supervisor/options.h"
 #include "foundation/usage/usage.h"
 
-#define RUN_CONTINUE    (-1) /* instead of an exit status */
-#define RUN_WRONG_GUESS (-2) /* likewise: the job is a wrapper, and its files are rolled back */
+#define RUN_CONTINUE (-1) /* instead of an exit status */
 
 /* The table does not store these: two may be repeated, and of each pair the later one counts. */
 enum {
     OPTION_KILL = 256,
     OPTION_WITHOUT,
+    OPTION_MPI, /* is refused, and would otherwise pass for --mpirun-args */
     OPTION_INCREMENTAL,
     OPTION_NO_INCREMENTAL,
     OPTION_UNDO_FILES,
@@ -23,13 +23,13 @@ enum {
 typedef struct run_settings {
     cairn_run_options run;
     /* Options that run.c converts for the supervisor. */
-    bool transparent, script;
-    const char *mpi, *resume_with;
+    bool transparent, script, named_state;
+    const char *resume_with;
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 
     bool is_in_front;    /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
-    bool may_be_wrapper; /* `cairn run` has chosen that form on a guess */
+    bool may_be_wrapper; /* a rehearsal's job may turn out to name its state */
     /* Adds options once DIR is chosen, and returns RUN_CONTINUE or an exit status; or is NULL. */
     int (*complete)(struct run_settings *settings);
 
@@ -47,7 +47,7 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
 /* The checks for a job script that do not depend on its allocation. */
 int run_check_for_script(const run_settings *settings);
 
-/* Checks the settings, and runs their job. Returns the exit status, or RUN_WRONG_GUESS. */
+/* Checks the settings, and runs their job. Returns the exit status. */
 int run_start(const run_settings *settings);
 
 #endif

@@ -33,27 +33,10 @@ static void pass_number(cairn_command *command, cairn_config variable, double va
     }
 }
 
-/* Programs that are linked with an earlier libcairn know no units. */
-static void pass_as_seconds(cairn_command *command, cairn_config variable, const char *value)
-{
-    cairn_pack plain = {0};
-
-    if (value != NULL) {
-        cairn_durations_to_seconds(&plain, value);
-        pass_text(command, variable, cairn_pack_string(&plain) != NULL ? (const char *)plain.data : value);
-        free(plain.data);
-    }
-}
-
 static void pass_options(const cairn_run_options *options, cairn_command *command)
 {
-    for (cairn_config variable = 0; variable < CONFIG_COUNT; variable++) {
-        if (cairn_config_has_times(variable)) {
-            pass_as_seconds(command, variable, cairn_config_text(variable));
-        }
-    }
     pass_text(command, CONFIG_DIR, options->dir);
-    pass_as_seconds(command, CONFIG_INTERVAL, options->interval);
+    pass_text(command, CONFIG_INTERVAL, options->interval);
     pass_text(command, CONFIG_LOCAL, options->local);
     pass_text(command, CONFIG_FILES, options->files);
     pass_text(command, CONFIG_CLOCK, options->clock);
@@ -91,7 +74,7 @@ static void override_number(cairn_command *command, cairn_config variable, doubl
 }
 
 /* Passes on the orders of --kill that have not been carried out, timed from this launch. A script
- * that calls a launcher leaves them to its steps. */
+ * is rank 0 until a step takes the orders from it (steps/child.c). */
 static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 {
     const bool is_for_steps = plan->options->kind.is_script && !plan->options->shows_no_launcher;
@@ -140,11 +123,8 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     pass_text(command, CONFIG_RUN, plan->run_id);
     pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
     cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
-    override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
     override(command, CONFIG_CLOCK_GAPS,
              plan->clock_gaps != NULL ? cairn_clock_gaps_format(gaps, plan->clock_gaps) : "");
-    override(command, CONFIG_MAY_BE_WRAPPER,
-             plan->number == 0 && plan->options->is_guess && plan->options->invocation->in_front != 0 ? "1" : "");
     override(command, CONFIG_SHARE, cairn_modes_are_shared() ? "1" : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
@@ -199,7 +179,7 @@ static void set_for_warnings(const cairn_launch_plan *plan, cairn_command *comma
 {
     const bool is_set_by_user = plan->options->allocation.nodes.count == 0 && cairn_config_is_set(CONFIG_TERM);
 
-    if (cairn_launch_warning_signals(plan->options) != 0 && !plan->program->is_preloaded && !is_set_by_user) {
+    if (cairn_launch_warning_signals(plan->options) != 0 && !is_set_by_user) {
         const bool is_given = plan->options->grace >= 0;
 
         cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g",
@@ -214,8 +194,7 @@ static void admit_preloading(cairn_command *command)
     const char *const sanitizer = getenv("ASAN_OPTIONS");
 
     /* A shared AddressSanitizer refuses to start after a preloaded library, which might hide
-     * functions that it intercepts. libcairnmpi defines none of them. The library has this default
-     * as well (mpi/back/preloaded.c), but a program may have defaults of its own. */
+     * functions that it intercepts. Cairn's libraries define none of them. */
     if (sanitizer == NULL) {
         cairn_command_setenv(command, "ASAN_OPTIONS", "%s", any_order);
     } else if (strstr(sanitizer, any_order) == NULL) {
@@ -234,7 +213,7 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
         set_for_allocation(command);
     }
     set_for_warnings(plan, command);
-    if (plan->program->is_preloaded || plan->options->kind.saves_processes) {
+    if (plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */
         cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");
     }
