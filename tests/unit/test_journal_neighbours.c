@@ -1,5 +1,5 @@
-/* Which processes of this host the journal takes for those of another job. The run's DIR is `state`
- * in the working directory, and a `cat` has the file `log` open for writing. */
+/* Which processes of this host, and which lines of the file `log`, the journal takes for those of
+ * another job. The run's DIR is `state` in the working directory. */
 #include "support/journal_bed.h"
 #include "transparent/journal/state.h"
 
@@ -11,7 +11,8 @@ static void begin(void)
     bed_open();
 }
 
-/* `cat` has echoed a byte before the journal is asked, so /proc shows its environment by then. */
+/* A `cat` has `log` open for writing. It has echoed a byte before the journal is asked, so /proc
+ * shows its environment by then. */
 static bool is_of_other_job(const char *directory, const char *variable)
 {
     char path[CAIRN_PATH_BYTES];
@@ -64,5 +65,67 @@ static void the_same_relative_dir_elsewhere(void)
     bed_end();
 }
 
+/* ---------------------------------------------------------------- the last append */
+
+static void (*last_append)(void);
+static int log_fd;
+
+static void append_last_line(void)
+{
+    MUST(write(log_fd, "last\n", 5) == 5);
+}
+
+/* The journal cannot read the counters of a process that is gone. */
+static void append_in_child(void)
+{
+    const pid_t pid = cairn_fork(SIGKILL);
+
+    if (pid == 0) {
+        append_last_line();
+        _exit(0);
+    }
+    MUST(cairn_child_wait(pid) == 0);
+}
+
+/* The job kills itself and its journal, so that no pause follows its last call. */
+static void append_and_die(void)
+{
+    MUST((log_fd = open("log", O_WRONLY | O_APPEND)) >= 0);
+    for (int line = 0; line < 10; line++) {
+        MUST(dprintf(log_fd, "%d\n", line) > 0);
+    }
+    last_append();
+    MUST(dup2(log_fd, 50) == 50 && kill(0, SIGKILL) == 0);
+}
+
+/* Its appends are a stream from the start, so none is synced. */
+static void run_appender(void)
+{
+    bed.journal->recorder.limits.synced_appends = 0;
+    bed_resume(START);
+    CALL(append_and_die);
+}
+
+static void expect_no_doubt(void (*append)(void))
+{
+    last_append = append;
+    bed_begin(0, "touch log");
+    bed_kill_job(run_appender);
+    USER("echo other >>log");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_STRING_EQUAL(bed.warning, "");
+    bed_start();
+    SHELL("for line in $(seq 0 9) last; do echo $line >>log; done");
+    USER("{ seq 0 9; echo last; echo other; } | cmp - log");
+    bed_end();
+}
+
+static void an_append_that_has_returned(void)
+{
+    expect_no_doubt(append_last_line);
+    expect_no_doubt(append_in_child);
+}
+
 UNIT_MAIN("journal neighbours", {"processes of the run", processes_of_the_run}, {"other processes", other_processes},
-          {"the same relative DIR elsewhere", the_same_relative_dir_elsewhere})
+          {"the same relative DIR elsewhere", the_same_relative_dir_elsewhere},
+          {"an append that has returned", an_append_that_has_returned})

@@ -142,6 +142,21 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
     return true;
 }
 
+static bool is_append(const cairn_journal *journal, const jn_running *call)
+{
+    return (journal->recorder.known[call->file].last.flags & JN_APPEND) != 0;
+}
+
+bool jn_has_running_append(const cairn_journal *journal)
+{
+    for (size_t i = 0; i < journal->running_count; i++) {
+        if (is_append(journal, &journal->running[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 {
     journal->waiting = 0;
@@ -153,11 +168,9 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
     for (size_t i = 0; i < journal->running_count;) {
         const jn_running *call = &journal->running[i];
         const bool is_own = call->thread == thread;
-        /* Another thread's append is examined too, if its entry promises that the next one will be
-         * durable (JN_PROMISES). A command may end after it and so make no next call, but the
-         * segment should soon say that the append was made. */
-        const bool is_urgent = (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
-        const bool is_finished = (is_own || is_urgent) && finish(journal, i, is_own);
+        /* Another thread's append is examined too. A command may end after it and so make no next
+         * call, but the segment must soon say that the append was made. */
+        const bool is_finished = (is_own || is_append(journal, call)) && finish(journal, i, is_own);
 
         if (!is_finished) {
             i++;

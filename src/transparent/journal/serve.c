@@ -41,6 +41,9 @@
 #define FIRST_PAUSE_MS 10
 #define LAST_PAUSE_MS  2560
 
+/* A kill leaves an append in doubt until the journal has seen it end, so that look comes sooner. */
+#define APPEND_SECONDS 0.0002
+
 #define DECODINGS_MAX 12 /* of one call in a row, for each of the two reasons in `decode` */
 
 /* The descriptors that the thread polls. */
@@ -261,6 +264,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     jn_end_saving(journal, found == ALLOW);
     if (found == ALLOW) {
         jn_use_turn(&request);
+        jn_writer_flush(journal->writer); /* the result of an append precedes what the program does next */
         if (!jn_open_grant(journal, call) && !jn_channel_resume(&journal->channel, call)) {
             jn_await_restart(journal, call);
         }
@@ -438,6 +442,7 @@ void *jn_serve(void *argument)
     bool has_waiters = false;
     double next_review = 0;
     double quiet_since = 0;
+    double append_end = INFINITY;
 
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
@@ -449,7 +454,7 @@ void *jn_serve(void *argument)
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
         const double pause_end = quiet_since + ((has_waiters ? FIRST_PAUSE_MS : pause) / 1e3);
         const double deadline = is_settled && !has_waiters ? (double)INFINITY : pause_end;
-        const int ready = await_events(journal, events, CAIRN_COUNT_OF(events), deadline);
+        const int ready = await_events(journal, events, CAIRN_COUNT_OF(events), fmin(deadline, append_end));
         const bool has_paused = ready == 0 && cairn_monotonic() >= deadline;
         eventfd_t count;
 
@@ -459,6 +464,10 @@ void *jn_serve(void *argument)
         jn_review_restarts(journal, events[EVENT_CALL].revents != 0);
         if (has_paused) {
             pause = use_pause(journal, pause);
+        }
+        if (ready == 0 && cairn_monotonic() >= append_end) {
+            jn_finish_calls(journal, false);
+            append_end = INFINITY;
         }
         if (events[EVENT_WAKE].revents != 0) {
             (void)eventfd_read(journal->wake, &count);
@@ -471,6 +480,7 @@ void *jn_serve(void *argument)
         if (events[EVENT_CALL].revents != 0) {
             receive(journal, events[EVENT_CALL].revents);
             pause = FIRST_PAUSE_MS;
+            append_end = jn_has_running_append(journal) ? cairn_monotonic() + APPEND_SECONDS : (double)INFINITY;
         }
         jn_review_turns(journal);
         has_waiters = review_held(journal, &next_review);

@@ -281,6 +281,7 @@ void jn_halt_for_loss(cairn_journal *journal, const cairn_error *cause, const ch
 
 /* running.c */
 bool jn_add_running(cairn_journal *journal, jn_running running);
+bool jn_has_running_append(const cairn_journal *journal);
 /* The thread makes a new call, so its last one has returned. */
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */

@@ -247,13 +247,7 @@ await_text "$out" 'at end' 2 && kill_job
 other all.txt other
 pass end
 resume
-# The kill may come before the journal has the result of a rank's last append. Cairn then cannot
-# prove that the line is the job's, and reports that. The file must be right in either case.
-if grep -q 'NOT EXACT: .*was just appending when it was ended' "$err"; then
-    expect_code 88 "$what"
-else
-    expect_code 0 "$what"
-fi
+expect_code 0 "$what"
 cmp <(sort "$work/all.txt") <({ seq -f '0 %g' 3000 && seq -f '1 %g' 3000 && echo other; } | sort) || fail "$what"
 
 as_user+=("$(reachable "$tools/plain_no_listener")")

@@ -10,7 +10,8 @@
  *
  * The first two must be durable before the call, and so cost a sync. A JN_CHANGE usually need not
  * be. Its result is added to it in place, when the next change comes or when the file is *settled*:
- * looked at while no call is running on it. Begin reading at jn_note_change.
+ * looked at while no call is running on it. An append gets its result at once. Begin reading at
+ * jn_note_change.
  *
  * A file is *born* if this rank has created it since the cut, and *touched* once it has its
  * JN_FILE. Setting `must_sync` makes the driver's jn_commit sync the entries before the call
@@ -451,7 +452,7 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
 }
 
 /* Adds the present size and time of a file to its last entry, if its path still leads to it. */
-static void settle(jn_recorder *recorder, jn_known *known)
+static void settle(jn_recorder *recorder, jn_known *known, bool has_paused)
 {
     const jn_files *files = recorder->files;
     jn_state state;
@@ -465,7 +466,7 @@ static void settle(jn_recorder *recorder, jn_known *known)
     }
     const uint32_t others = compare(known, &state);
 
-    if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
+    if (has_paused && (known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
         /* The appends have paused, so the next one can be synced. */
         known->last.flags |= JN_PROMISES;
     }
@@ -476,13 +477,27 @@ static void settle(jn_recorder *recorder, jn_known *known)
     rewrite_last(recorder, known);
 }
 
+/* Until the log says that an append is over, it cannot be told from another job's with the same
+ * bytes. JN_DONE says so. The file's size must say it if the outcome is unknown, or if the entry is
+ * to outlast its host (JN_PROMISES). */
+static void log_end_of_append(jn_recorder *recorder, jn_known *known)
+{
+    if ((known->last.flags & (JN_DONE | JN_PROMISES)) == JN_DONE) {
+        rewrite_last(recorder, known);
+    } else {
+        settle(recorder, known, false);
+    }
+}
+
 void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
 {
     jn_known *known = &recorder->known[file];
 
-    /* After an overlap it is not known which call the last entry belongs to. */
-    if (--known->unfinished > 0 || !known->is_touched || (known->last.flags & JN_OVERLAPPED) != 0) {
+    if (--known->unfinished > 0 || !known->is_touched) {
         return;
+    }
+    if ((known->last.flags & JN_OVERLAPPED) != 0) { /* the last entry may be that of another call */
+        outcome = JN_UNKNOWN;
     }
     if (outcome == JN_SUCCEEDED) {
         known->last.flags |= JN_DONE;
@@ -490,10 +505,8 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
         known->last.flags &= ~(uint32_t)JN_DIGEST;
         known->last_fell_short = true;
     }
-    /* Until the log says that it is over, an append cannot be told from another job's with the same
-     * bytes. */
-    if ((known->last.flags & JN_PROMISES) != 0) {
-        settle(recorder, known);
+    if ((known->last.flags & JN_APPEND) != 0) {
+        log_end_of_append(recorder, known);
     }
 }
 
@@ -551,7 +564,7 @@ void jn_settle(jn_recorder *recorder, bool remote)
         if (known->is_listed) {
             recorder->unsettled[left++] = recorder->unsettled[i];
         } else {
-            settle(recorder, known);
+            settle(recorder, known, true);
         }
     }
     recorder->unsettled_count = left;
