@@ -200,6 +200,16 @@ static bool is_untouched(void *context, const char *link)
     return given_is_untouched(cairn_streams_given(((companion *)context)->streams), link);
 }
 
+static bool will_refill(void *context, const char *path)
+{
+    return given_will_refill(cairn_streams_given(((companion *)context)->streams), path);
+}
+
+static void before_rename(void *context, const char *from, const char *to)
+{
+    cairn_streams_before_move(((companion *)context)->streams, from, to);
+}
+
 static bool recall_input(void *context, const char *path)
 {
     return cairn_inputs_recall_deck(((companion *)context)->inputs, path);
@@ -233,9 +243,6 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
     }
     if (kind == CAIRN_CHANGE_WRITES || kind == CAIRN_CHANGE_APPENDS) {
         given_note_write(cairn_streams_given(c->streams), path);
-    }
-    if (kind == CAIRN_CHANGE_REMOVES || kind == CAIRN_CHANGE_MOVES_TREE) {
-        cairn_streams_before_move(c->streams, path);
     }
     if (kind == CAIRN_CHANGE_APPENDS) {
         cairn_inputs_note_append(c->inputs, path);
@@ -381,6 +388,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_listing = before_listing,
         .check_change = check_change,
         .before_change = before_change,
+        .before_rename = before_rename,
         .before_step_undo = c->is_script ? before_step_undo : NULL,
         .before_watch = before_watch,
         .before_kill = cairn_raw_kills_note,
@@ -389,6 +397,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_accept = c->has_own_restart || c->debugging.is_on ? NULL : connections_before_accept,
         .is_input = is_input,
         .is_untouched = is_untouched,
+        .will_refill = will_refill,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,

@@ -382,12 +382,15 @@ void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_chan
     (void)streams_unlock(s, NULL);
 }
 
-void cairn_streams_before_move(cairn_streams *streams, const char *path)
+void cairn_streams_before_move(cairn_streams *streams, const char *from, const char *to)
 {
+    char new_path[CAIRN_PATH_BYTES];
+
     for (unsigned i = 0; i < streams->outlet_count; i++) {
-        if (streams->logs[i][0] != '\0' && cairn_path_is_within(streams->logs[i], path)) {
+        if (streams->logs[i][0] != '\0' && cairn_path_is_within(streams->logs[i], from)) {
+            (void)cairn_path_format(new_path, NULL, "%s%s", to, streams->logs[i] + strlen(from));
             (void)pthread_mutex_lock(&streams->mutex);
-            mirror_note_rename(&streams->outlets[i], streams->logs[i], &streams->error);
+            mirror_note_rename(&streams->outlets[i], streams->logs[i], new_path, &streams->error);
             (void)streams_unlock(streams, NULL);
         }
     }

@@ -71,8 +71,8 @@ bool cairn_streams_show_bypass(const cairn_streams *streams);
 /* For cairn_journal_options. The second one delays a program whose output is far ahead of its copy. */
 bool cairn_streams_has_file(const cairn_streams *streams, uint64_t device, uint64_t inode);
 void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_change *change);
-/* The program is about to move what has this real path. */
-void cairn_streams_before_move(cairn_streams *streams, const char *path);
+/* The program is about to rename a file or a directory. The paths are real. */
+void cairn_streams_before_move(cairn_streams *streams, const char *from, const char *to);
 
 /* Whether a resolved path is that of the file to which a script's output goes. Thread-safe. */
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path);

@@ -151,6 +151,8 @@ typedef struct cairn_journal_options {
      * first after each cut. An append ends at `end`, or later if others append too. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, cairn_change_kind kind, uint64_t end);
+    /* Precedes a rename, with its real paths. It may be NULL, and must not call the journal. */
+    void (*before_rename)(void *context, const char *from, const char *to);
     /* In a job script: precedes the rollback of a step's outputs by this rank. It may be NULL. */
     void (*before_step_undo)(void *context, uint32_t step, uint64_t attempt);
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
@@ -177,6 +179,9 @@ typedef struct cairn_journal_options {
     /* Whether a cut is to pass over the descriptor with this link in /proc. It may be NULL, and
      * must not call the journal. */
     bool (*is_untouched)(void *context, const char *link);
+    /* Whether this path has an empty file, to which the owner gives the snapshot's contents after the
+     * undo. It may be NULL. */
+    bool (*will_refill)(void *context, const char *path);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);
     void *context;

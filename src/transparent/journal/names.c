@@ -164,6 +164,11 @@ void jn_remove_location(jn_request *request, const jn_location *location)
 
 static void announce_rename(const jn_request *request, const jn_location *from, const jn_location *to, bool exchanges)
 {
+    const cairn_journal_options *options = &request->journal->options;
+
+    if (options->before_rename != NULL && from->path != NULL && to->path != NULL) {
+        options->before_rename(options->context, from->path, to->path);
+    }
     if (S_ISDIR(from->state.mode) || (exchanges && S_ISDIR(to->state.mode))) {
         jn_announce_change(request, from->path, CAIRN_CHANGE_MOVES_TREE, 0);
         jn_announce_change(request, to->path, CAIRN_CHANGE_MOVES_TREE, 0);

@@ -119,6 +119,22 @@ prepare "a stopped command is repeated on the same input" 'read -r a; . ./gate a
 stop_line '{ $C bash job; . ./gate b; $C bash job; cat; } <short'
 expect_output "1 2 3 4 5"
 
+prepare "the same line empties the file of a descriptor" 'echo one >&3; . ./gate a; echo two >&3'
+stop_line '$C bash job 3>result'
+run_line '$C bash job 3>result && cat result'
+expect_output "one two"
+
+prepare "the same line after a rename and a kill of Cairn" \
+    'echo one >&3; . ./gate a; echo two >&3; mv result final; . ./gate b; echo three >&3'
+begin_line 'exec $C bash job 3>result'
+await_arrival a
+"${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: no snapshot"
+touch "$room/open-a"
+await_arrival b && kill_job
+touch "$room/open-b"
+run_line '$C bash job 3>result && cat final'
+expect_output "one two three"
+
 leaks='mkfifo queue; exec 3>log 4<long 5< <(echo unread; cat queue) 6> >(cat) 7<>queue 8>removed 9>lock
 rm removed; flock 9'
 prepare "leaked descriptors do not prevent a resume" '. ./gate a; echo resumed'

@@ -101,6 +101,20 @@ for again in terminal '$c renamer >out 2>&1' kill; do
     ends_alike
 done
 
+for errors in '' ' 2>&1'; do
+    compare "a rename follows the snapshot, and the same line a kill: >out$errors" "exec \$c renamer >out$errors"
+    await_text "$work/out" 'phase 1' && ask snapshot
+    read -r _ supervisor _ <"$dir/lock"
+    [ -n "$errors" ] || kill -STOP "$supervisor" # so that it cannot notice the new name
+    touch "$gates/1" && await_text "$work/f" 'phase 2'
+    [ -z "$errors" ] || await "the new name" grep -q '"f"' "$dir"/transparent/*/output/file.json
+    kill_job
+    begin_line "$line" && open_gates && finish
+    expect_code 0 "$what"
+    grep -v '^cairn: ' "$work/f" | cmp - "$room/expected" || show=$work/f fail "$what"
+    [ ! -e "$work/out" ] || fail "$what: the old name is left"
+done
+
 write mapper <<'END'
 #!/usr/bin/python3 -S
 import mmap, os

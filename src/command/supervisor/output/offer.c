@@ -177,11 +177,41 @@ void cairn_offer_follow_name(cairn_destination *d)
     }
 }
 
+static bool is_first_name(const cairn_direct *record, const char *path)
+{
+    return record->has[CAIRN_DIRECT_RENAMED] && cairn_digest_of(path, strlen(path)).low == record->name_hash;
+}
+
+/* The hash of the first name also shows that this is no copy of the run in another place. */
+void cairn_offer_find_renamed(const cairn_direct *record, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    char stored[CAIRN_PATH_BYTES];
+    cairn_output_file_record file;
+    struct stat about;
+
+    if (!record->has[CAIRN_DIRECT_RENAMED]) {
+        return;
+    }
+    (void)cairn_rundir_child(stored, directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(stored, &file);
+    if (file.is_of_other_place || cairn_path_absolute(path, file.path, NULL) != CAIRN_OK ||
+        !is_first_name(record, path)) {
+        return;
+    }
+    (void)cairn_rundir_child(path, directory, RUNDIR_RENAMED, 0, NULL);
+    int fd = open(path, O_PATH | O_CLOEXEC);
+
+    if (fstat(fd, &about) == 0 && about.st_ino == record->start.inode) {
+        cairn_output_file_remember(stored, fd, (cairn_output_extent){0});
+    }
+    cairn_close(&fd);
+}
+
 bool cairn_offer_has_old_name(const cairn_direct *record, int fd, const cairn_console *console)
 {
     const uint64_t message_bytes = cairn_output_fds_are_one(fd, console->err) ? console->err_bytes : 0;
     char path[CAIRN_PATH_BYTES];
 
-    return record->has[CAIRN_DIRECT_RENAMED] && cairn_output_fd_size(fd) == message_bytes &&
-           cairn_proc_fd_path(fd, path) && cairn_digest_of(path, strlen(path)).low == record->name_hash;
+    return cairn_output_fd_size(fd) == message_bytes && cairn_proc_fd_path(fd, path) && is_first_name(record, path);
 }

@@ -8,6 +8,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
@@ -241,6 +242,26 @@ static void tell(const cairn_output_slot *slot, const char *path, bool is_contin
     }
 }
 
+/* The shell has made a new file under the name that the program's had before. That file goes, since a
+ * rollback may need the name, and its descriptors lead to the program's file `fd` from now on. */
+static void replace_new_file(cairn_output_slot *slot, int fd)
+{
+    cairn_console *const console = slot->setup.console;
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_proc_fd_path(slot->setup.fd, path)) {
+        (void)unlink(path);
+    }
+    if (cairn_output_fds_are_one(slot->setup.fd, console->err)) {
+        (void)dup2(fd, console->err);
+        console->err_bytes = 0;
+        d->has_errors = true;
+    }
+    (void)dup2(fd, slot->setup.fd);
+    d->fd = slot->setup.fd;
+}
+
 /* Returns whether the stream is open. */
 static bool continue_left(cairn_output_slot *slot, const cairn_output_file_record *record, bool is_renamed)
 {
@@ -256,7 +277,9 @@ static bool continue_left(cairn_output_slot *slot, const cairn_output_file_recor
         /* They may be gone by the end of the run. */
         slot->has_known_readers = cairn_consumers_are_known(own);
         slot->is_left_to_reader = cairn_consumers_find_writers(own, record->path) == CAIRN_WRITERS_READ_PIPE;
-    } else if (open_on(slot, fd) && !slot->is_errors && dup2(fd, own) >= 0) { /* as if it had been redirected */
+    } else if (open_on(slot, fd) && is_renamed) {
+        replace_new_file(slot, fd);
+    } else if (slot->stream != NULL && !slot->is_errors && dup2(fd, own) >= 0) { /* as if it had been redirected */
         cairn_stream_destination(slot->stream)->fd = own;
     } else if (slot->stream != NULL) { /* Cairn's messages stay on the terminal */
         slot->file = fd;
@@ -291,6 +314,7 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
     char path[CAIRN_PATH_BYTES];
     cairn_output_file_record record;
 
+    cairn_offer_find_renamed(&slot->direct, slot->directory);
     (void)cairn_rundir_child(path, slot->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
     cairn_output_file_recall(path, &record);
 

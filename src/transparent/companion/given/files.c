@@ -1,17 +1,20 @@
 /* Regular files. The program starts with the caller's own description. After a rollback it gets the
  * first of these that has the right contents: the file that the caller gives now, the file at the
- * saved path, and a copy. The journal has rolled back a file that the program has written to.
+ * saved path, and a copy. The journal has rolled back a file that the program has written to. But a
+ * repeated `3>file` empties that, so the state has its contents too.
  *
  * The caller's position is never set back, since the caller may have moved it too. If it is not the
  * saved one, the program gets a description of its own, and the caller's follows that. */
 #include "transparent/companion/given/parts.h"
 
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given_end.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/input_files/compare.h"
 #include "foundation/rundir/paths.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -20,6 +23,9 @@
 /* The state has all of a small input, and the end of a larger one. */
 #define SMALL_BYTES ((uint64_t)1 << 20)
 #define TAIL_BYTES  4096
+/* It has all of an output up to this size. A save needs three times as much memory. */
+#define OUTPUT_BYTES ((uint64_t)16 << 20)
+#define SECOND_NS    1000000000
 
 static uint64_t position_of(int fd)
 {
@@ -66,13 +72,22 @@ static void drain(given_item *item, given_context *context)
     }
 }
 
-static void keep_contents(cairn_given_state *state, int fd)
+static void keep_last_bytes(cairn_given_state *state, int fd, size_t bytes)
 {
-    const size_t bytes = state->size <= SMALL_BYTES ? state->size : TAIL_BYTES;
     uint8_t *const kept = bytes > 0 ? cairn_pack_extend(&state->kept, bytes) : NULL;
 
     if (kept != NULL && cairn_pread_all(fd, kept, bytes, state->size - bytes) != (ssize_t)bytes) {
         state->kept.bytes = 0;
+    }
+}
+
+static void keep_output(cairn_given_state *state, int fd)
+{
+    if (state->is_written && (state->flags & O_APPEND) == 0 && state->size <= OUTPUT_BYTES) {
+        int readable = stream_reopen(fd, O_RDONLY);
+
+        keep_last_bytes(state, readable, state->size);
+        cairn_close(&readable);
     }
 }
 
@@ -92,8 +107,9 @@ static void save(given_item *item, given_context *context)
     state->kept.bytes = 0;
     if (!is_input(state)) {
         (void)cairn_proc_fd_path(fd, state->path); /* it may have been renamed */
+        keep_output(state, fd);
     } else if (!state->is_copied) {
-        keep_contents(state, fd);
+        keep_last_bytes(state, fd, state->size <= SMALL_BYTES ? state->size : TAIL_BYTES);
     }
 }
 
@@ -198,6 +214,30 @@ static bool find_input(given_item *item, given_context *context, int given, int 
     return false;
 }
 
+bool given_can_refill(const cairn_given_state *state)
+{
+    struct stat now;
+
+    return state->kind == CAIRN_GIVEN_FILE && !is_input(state) && state->kept.bytes == state->size &&
+           stat(state->path, &now) == 0 && S_ISREG(now.st_mode) && now.st_size == 0;
+}
+
+/* After a failure the file is empty again, so that the next resume can fill it. */
+static void refill(const cairn_given_state *state, int fd, cairn_error *error)
+{
+    const struct timespec times[] = {
+        {.tv_nsec = UTIME_OMIT}, {(time_t)(state->modified_ns / SECOND_NS), (long)(state->modified_ns % SECOND_NS)}};
+
+    if (cairn_write_at(fd, state->kept.data, state->kept.bytes, 0, state->path, error) != CAIRN_OK) {
+        (void)!ftruncate(fd, 0);
+        return;
+    }
+    (void)futimens(fd, times);
+    if ((errno = cairn_sync_descriptor(fd)) != 0) {
+        stream_fail(error, state->path, "sync");
+    }
+}
+
 static bool find_output(given_item *item, given_context *context, int given, int named)
 {
     cairn_given_state *const state = &item->state;
@@ -209,6 +249,12 @@ static bool find_output(given_item *item, given_context *context, int given, int
             given_refuse(item, context, "is now another file: give it the same one, or use --start-over");
         }
         return given_share(item, given) && cairn_proc_fd_path(given, state->path);
+    }
+    if (state->size > 0 && given_can_refill(state)) {
+        int writable = stream_reopen(named, O_WRONLY);
+
+        refill(state, is_at_path ? given : writable, &context->error);
+        cairn_close(&writable);
     }
     if (fstat(named, &now) != 0 || !S_ISREG(now.st_mode)) {
         return false;

@@ -394,6 +394,21 @@ void given_begin(given_set *set, cairn_error *error)
     unlock(set, error);
 }
 
+bool given_will_refill(given_set *set, const char *path)
+{
+    bool will = false;
+
+    if (!lock(set)) {
+        return false;
+    }
+    set->is_loaded = set->is_loaded || read_start(set);
+    for (size_t i = 0; set->is_loaded && i < set->count; i++) {
+        will |= strcmp(set->items[i].state.path, path) == 0 && given_can_refill(&set->items[i].state);
+    }
+    unlock(set, NULL);
+    return will;
+}
+
 int given_keyboard(const given_set *set)
 {
     const bool has_one = set != NULL && set->count > 0 && set->items[0].state.kind == CAIRN_GIVEN_TERMINAL;

@@ -23,6 +23,9 @@ bool given_load(given_set *set, cairn_unpack *state);
 /* The same for a snapshot in which standard input is a pipe, and there are no further descriptors. */
 bool given_load_pipe(given_set *set, uint64_t position);
 
+/* Whether the path has an empty file that given_begin will fill from that state. */
+bool given_will_refill(given_set *set, const char *path);
+
 /* Connects the descriptors as they were in the loaded state, or else at the start of the run. */
 void given_begin(given_set *set, cairn_error *error);
 /* The master of the terminal that is the program's standard input, or -1. */

@@ -52,6 +52,10 @@ bool given_connect_source(given_item *item, given_context *context);
 bool given_connect_sink(given_item *item, given_context *context);
 bool given_connect_keyboard(given_item *item, given_context *context);
 
+/* --- files.c --- */
+/* Whether an output's path has an empty file, and the state has all that it held. */
+bool given_can_refill(const cairn_given_state *state);
+
 /* --- direct.c --- */
 /* The caller's descriptor with the item's number and kind, or -1. */
 int given_counterpart(const given_item *item);

@@ -367,13 +367,21 @@ void mirror_note_change(stream_outlet *o, cairn_stream_change change, cairn_erro
     m->active_at = cairn_monotonic();
 }
 
-/* Only the first name counts, since a repeated command line has that. */
-void mirror_note_rename(stream_outlet *o, const char *path, cairn_error *error)
+/* Only the first name counts, since a repeated command line has that. The link serves if the
+ * supervisor is killed before it has seen the new one. */
+void mirror_note_rename(stream_outlet *o, const char *path, const char *new_path, cairn_error *error)
 {
     cairn_direct *const record = &o->mirror.record;
     const cairn_direct_event renamed = {CAIRN_DIRECT_RENAMED, .name_hash = cairn_digest_of(path, strlen(path)).low};
+    char link[CAIRN_PATH_BYTES];
 
-    if (o->mirror.is_on && !record->has[CAIRN_DIRECT_RENAMED] && error->status == CAIRN_OK) {
+    if (!o->mirror.is_on || error->status != CAIRN_OK) {
+        return;
+    }
+    (void)cairn_rundir_child(link, o->file.directory, RUNDIR_RENAMED, 0, NULL);
+    (void)unlink(link);
+    (void)!symlink(new_path, link);
+    if (!record->has[CAIRN_DIRECT_RENAMED]) {
         (void)cairn_direct_add(record, renamed, error);
     }
 }

@@ -155,8 +155,8 @@ ssize_t mirror_read(stream_outlet *o, char *chunk, cairn_error *error);
 /* When to read again. */
 double mirror_due(stream_outlet *o);
 void mirror_note_change(stream_outlet *o, cairn_stream_change change, cairn_error *error);
-/* The program is about to rename the file, which has this path. */
-void mirror_note_rename(stream_outlet *o, const char *path, cairn_error *error);
+/* The program is about to rename the file. */
+void mirror_note_rename(stream_outlet *o, const char *path, const char *new_path, cairn_error *error);
 /* Whether much of a file of this size is yet to be read. */
 bool mirror_lags(const stream_outlet *o, uint64_t size);
 /* Records it if the file has grown by more than the program has written. */

@@ -642,7 +642,7 @@ cairn_status jn_check_undo(jn_undo *u)
 {
     cairn_status status = check(u);
 
-    while (status == CAIRN_E_MISMATCH && (jn_sharing_has_news(u->journal->sharing) || jn_cede_caches(u))) {
+    while (status == CAIRN_E_MISMATCH && (jn_sharing_has_news(u->journal->sharing) || jn_cede_names(u))) {
         jn_plan_free(&u->plan);
         jn_free_sources(&u->sources);
         *u->error = (cairn_error){0};

@@ -18,7 +18,7 @@
  *   lingering.c  keeps or removes the files that earlier undos have left for their readers
  *   deleted.c    creates anew the open files that are gone
  *   unsaved.c    refuses to take back what the job has finished while it could not be saved
- *   caches.c     leaves the files of caches that something else has replaced
+ *   ceded.c      leaves the files that need no rollback although something else has changed them
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
  *   apply.c      changes the files
@@ -78,7 +78,7 @@ typedef struct jn_undo {
     uint64_t bytes, bytes_read; /* of the sources, to report the progress */
     jn_table grown;             /* by path: the files that check.c can do without (list_grown) */
     jn_phase grown_in;          /* the phase of the plan in which that table was made */
-    jn_table ceded;             /* by path: the names in caches that stay as they are (caches.c) */
+    jn_table ceded;             /* by path: the names that stay as they are (ceded.c) */
 
     /* The files that linger (lingering.c). */
     jn_ahead lingering; /* those that earlier undos have left */
@@ -198,9 +198,9 @@ cairn_status jn_check_unsaved(const jn_undo *u);
 /* Each rank calls this when an undo is complete. */
 void jn_forget_unsaved(const cairn_journal *journal);
 
-/* caches.c */
+/* ceded.c */
 /* Follows a check that has failed. Returns whether it has ceded further names. */
-bool jn_cede_caches(jn_undo *u);
+bool jn_cede_names(jn_undo *u);
 bool jn_is_ceded(const jn_undo *u, const char *path);
 
 /* check.c: touches none of the program's files. */

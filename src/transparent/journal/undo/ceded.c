@@ -1,6 +1,9 @@
-/* A cache holds no results, and any whole version of one of its files serves. So if the job has put
- * a file into a cache since the snapshot, and something else has replaced that, the name is *ceded*:
- * the undo leaves it as it is.
+/* Two kinds of files need no rollback although something else has changed them. Their names are
+ * *ceded*: the undo leaves them as they are.
+ *
+ *   - The job has put a file into a cache since the snapshot, and something else has replaced that. A
+ *     cache holds no results, and any whole version of one of its files serves.
+ *   - The shell of a repeated command line has emptied a file, which the journal's owner fills again.
  *
  * Only a plan that has failed its check shows which files are foreign. So check.c makes the plan
  * again, and then answers for a ceded name as for one that a saved copy stands for. */
@@ -39,15 +42,30 @@ bool jn_is_ceded(const jn_undo *u, const char *path)
            jn_table_get(&u->ceded, u->plan.files->digest(path, strlen(path)), strlen(path)) != 0;
 }
 
-bool jn_cede_caches(jn_undo *u)
+/* Returns why the foreign node's name is ceded, or NULL. */
+static const char *reason_to_cede(const jn_undo *u, const jn_node *node, const char *path)
+{
+    const cairn_journal_options *options = &u->journal->options;
+
+    if (is_replacement(&u->plan, node) && is_in_cache(u, path)) {
+        return "it is in a cache, and something else has replaced it";
+    }
+    if (options->will_refill != NULL && options->will_refill(options->context, path)) {
+        return "it was emptied, and gets its contents from the snapshot";
+    }
+    return NULL;
+}
+
+bool jn_cede_names(jn_undo *u)
 {
     bool has_ceded = false;
 
     for (uint32_t i = 1; i <= u->plan.node_count; i++) {
-        char *const path = is_replacement(&u->plan, &u->plan.nodes[i]) ? jn_node_path(&u->plan, i) : NULL;
+        char *const path = jn_is_foreign(&u->plan.nodes[i]) ? jn_node_path(&u->plan, i) : NULL;
+        const char *const reason = path != NULL ? reason_to_cede(u, &u->plan.nodes[i], path) : NULL;
 
-        if (path != NULL && is_in_cache(u, path) && !jn_is_ceded(u, path)) {
-            CAIRN_DEBUG(DEBUG_JOURNAL, "%s stays: it is in a cache, and something else has replaced it", path);
+        if (reason != NULL && !jn_is_ceded(u, path)) {
+            CAIRN_DEBUG(DEBUG_JOURNAL, "%s stays: %s", path, reason);
             has_ceded |= jn_table_set(&u->ceded, u->plan.files->digest(path, strlen(path)), strlen(path), 1);
         }
         free(path);
