@@ -226,6 +226,52 @@ static void foreign_link(void)
     bed_end();
 }
 
+static void resume_on(const char *host, cairn_journal_position position)
+{
+    MUST(sethostname(host, strlen(host)) == 0);
+    bed_open();
+    bed_resume(position);
+}
+
+static void leave_host(void)
+{
+    bed_kill();
+    bed_close();
+}
+
+/* The second host's disks are mounted over those of the first. Only `tmp` is temporary. */
+static void leave_and_return(void)
+{
+    MUST(mount("none", "tmp", "tmpfs", 0, "") == 0 && mount("none", "own", "tmpfs", 0, "") == 0);
+    bed.options.saves_temporary = true;
+    bed.options.temporary_bytes = 1 << 20;
+    resume_on("first", START);
+    SHELL("echo >tmp/kept; echo >tmp/lock");
+    const cairn_journal_position earlier = bed_snapshot();
+
+    SHELL("mkdir tmp/a; echo >tmp/a/file; mv tmp/a tmp/b; echo >own/done");
+    leave_host();
+    USER("echo >tmp/foreign");
+    MUST(mount("none", "tmp", "tmpfs", 0, "") == 0 && mount("none", "own", "tmpfs", 0, "") == 0);
+    resume_on("second", earlier);
+    CU_ASSERT_STRING_EQUAL(bed.warning, "");
+    SHELL("rm tmp/lock");
+    const cairn_journal_position later = bed_snapshot();
+
+    leave_host();
+    MUST(umount("tmp") == 0 && umount("own") == 0);
+    resume_on("first", later);
+    USER("test \"$(echo tmp/*)\" = 'tmp/foreign tmp/kept'");
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "NOT EXACT: ") && bed_contains(bed.warning, "own/done"));
+}
+
+static void return_to_host(void)
+{
+    bed_begin(0, "mkdir tmp own");
+    CU_ASSERT_EQUAL(cairn_child_wait(start("first", leave_and_return)), 0);
+    bed_end();
+}
+
 static void append_for_ever(void)
 {
     const int fd = open("log", O_WRONLY | O_APPEND);
@@ -302,4 +348,4 @@ static void lost_host(void)
 }
 
 UNIT_MAIN("journal_hosts", {"a lost host", lost_host}, {"a full disk", full_disk}, {"the hosts' own disks", own_disks},
-          {"a foreign link", foreign_link}, {"the fence", fence})
+          {"a foreign link", foreign_link}, {"a return to a host", return_to_host}, {"the fence", fence})

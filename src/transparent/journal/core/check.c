@@ -496,19 +496,8 @@ static bool check_nodes(jn_plan *plan)
 {
     jn_begin_phase(plan, JN_CHECKING, plan->node_count);
     for (uint32_t i = 1; i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-        const jn_reach reach = jn_reach_of(plan, node);
-
-        if (reach != JN_ELSEWHERE && !check_node(plan, i)) {
+        if (jn_reach_of(plan, &plan->nodes[i]) != JN_ELSEWHERE && !check_node(plan, i)) {
             return false;
-        }
-        /* New files on the disk of a host that takes no part cannot be removed, so they are
-         * reported. */
-        const bool is_left = node->origin != JN_ORIGIN_FIXED && !jn_is_freed(node) && node->hint != 0;
-        const bool is_decided = jn_is_foreign(node) || node->fate == JN_FATE_REPLACED;
-
-        if (reach == JN_NOWHERE && is_left && !is_decided) {
-            report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
         jn_count_step(plan);
     }

@@ -160,7 +160,6 @@ typedef struct jn_plan {
     uint64_t steps, steps_done; /* of that phase */
     jn_fault fault;             /* why a call has failed */
     jn_fault lost;              /* foreign changes that not even `force` rolls back */
-    jn_fault skipped;           /* files that the job has created on hosts that take no part */
     jn_fault assumed;           /* unclaimed nodes that a lost host or dropped writes explain */
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */

@@ -697,8 +697,8 @@ void jn_plan_free(jn_plan *plan)
     }
     void *const blocks[] = {plan->items,         plan->slots,           plan->nodes,        plan->by_id.cells,
                             plan->by_name.cells, plan->by_volume.cells, plan->order,        plan->buffer,
-                            plan->payload,       plan->fault.path,      plan->skipped.path, plan->assumed.path,
-                            plan->lost.path,     plan->adoptions,       plan->forced.path};
+                            plan->payload,       plan->fault.path,      plan->assumed.path, plan->lost.path,
+                            plan->adoptions,     plan->forced.path};
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }

@@ -16,6 +16,7 @@
  *   step-G-A-N/    the journal of step N, which is revoked; it counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
  *   disks/         which host has had which local disk (foundation/rundir/disks.h)
+ *   left-1-HOST    the paths of the run's files on a host that it has left (undo/absent.c)
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   fences.dropped its size is a generation, before which the fences are pruned and still hold

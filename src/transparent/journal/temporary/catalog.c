@@ -372,6 +372,25 @@ static bool collect_chosen(const reading *r)
     return true;
 }
 
+/* The old hosts keep their files, which later snapshots may lack (undo/absent.c). */
+static bool collect_moved(const reading *r)
+{
+    const cairn_journal_options *options = &r->journal->options;
+    jn_temporary *temporary = &r->journal->temporary;
+
+    if (options->rank != 0 || memcmp(temporary->hosts, r->old_hosts, options->ranks * sizeof *r->old_hosts) == 0) {
+        return true;
+    }
+    for (const copied *item = r->items; item < r->items + r->count; item++) {
+        const bool is_saved = item->origin != 0 && item->saved.mode != 0 && (item->saved.flags & JN_ITEM_OMITTED) == 0;
+
+        if (is_saved && !jn_items_put(&temporary->catalog.moved, &(jn_scratch_item){0}, item->saved.path, "")) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static bool combine(reading *r)
 {
     jn_temporary *temporary = &r->journal->temporary;
@@ -385,7 +404,7 @@ static bool combine(reading *r)
         return false;
     }
     temporary->catalog.count = r->count;
-    return collect_chosen(r);
+    return collect_chosen(r) && collect_moved(r);
 }
 
 cairn_status jn_catalog_read(cairn_journal *journal, cairn_error *error)
@@ -430,6 +449,7 @@ bool jn_catalog_is_superseded(cairn_journal *journal, const char *path)
 void jn_catalog_free(jn_catalog *catalog)
 {
     jn_items_free(&catalog->chosen);
+    jn_items_free(&catalog->moved);
     free(catalog->paths.cells);
     free(catalog->parted.data);
     *catalog = (jn_catalog){0};

@@ -56,6 +56,7 @@ typedef struct jn_catalog {
     jn_table paths;          /* JN_LISTED and so on, by the digest of a path */
     cairn_error conflict;    /* why the ranks cannot be placed as they are */
     cairn_pack parted;       /* the files whose writers have left ranks of this host (doubts.h) */
+    jn_scratch_items moved;  /* for rank 0, if any rank has moved: the saved paths on own disks */
 } jn_catalog;
 
 /* What the catalog knows about a path. */

@@ -3,7 +3,7 @@
  * The changes themselves are made by the core, in jn_plan_apply. This file does what must come
  * before and after them, in an order that lets an undo be killed at any moment:
  *
- *   1. It saves what may not be the job's (unclaimed.c).
+ *   1. It saves what may not be the job's (unclaimed.c), and lists what it cannot reach (absent.c).
  *   2. It marks the undo's log as started. From then on, a later undo reads that log, and so knows
  *      which changes were made by this one.
  *   3. It applies the plan.
@@ -80,6 +80,10 @@ static cairn_status start_log(jn_undo *u)
     jn_writer_add_process(u->log, getpid());
     cairn_status status = jn_save_unclaimed(u);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_list_left_files(u);
     if (status != CAIRN_OK) {
         return status;
     }

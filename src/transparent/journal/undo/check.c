@@ -519,21 +519,6 @@ static bool warn_if_locked_out(const jn_undo *u)
     return true;
 }
 
-/* Whether the only disks that no host can reach are an earlier container's writable layer and its
- * file systems in memory. */
-static bool lacks_only_container(const jn_undo *u)
-{
-    for (uint32_t at = 1; at <= u->plan.item_count; at++) {
-        const jn_item *item = &u->plan.items[at];
-        const bool is_absent = item->entry.kind == JN_ROOT && item->reach == JN_NOWHERE;
-
-        if (is_absent && (item->entry.flags & JN_IN_MEMORY) == 0 && strcmp(item->text, "/") != 0) {
-            return false;
-        }
-    }
-    return u->journal->temporary.layer.device != 0 && u->journal->temporary.is_directory_local;
-}
-
 static jn_plan blank_plan(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -624,12 +609,6 @@ static cairn_status check(jn_undo *u)
     }
     if (check_revoked(u) != CAIRN_OK || jn_check_doubtful_disks(u) != CAIRN_OK || jn_check_unsaved(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
-    }
-    /* New files on an absent host need no warning in two cases. A job script removes them when it
-     * meets that host again, unless they are a revoked step's. And those of an earlier container
-     * have gone with it. */
-    if ((journal->temporary.scratch.is_on && u->sources.last_rank == 0) || lacks_only_container(u)) {
-        u->plan.skipped.count = 0;
     }
     jn_warn_of_plan(u);
     return CAIRN_OK;

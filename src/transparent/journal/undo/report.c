@@ -387,8 +387,4 @@ void jn_warn_of_plan(const jn_undo *u)
     warn_of_mappings(u);
     warn_of_lost_names(u);
     warn_of_unknown_links(u);
-    if (u->plan.skipped.count > 0) {
-        describe(u, &u->plan.skipped, text, sizeof text);
-        jn_warn(u, text, "what the job has created there after the snapshot is not removed");
-    }
 }

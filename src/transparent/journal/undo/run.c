@@ -9,6 +9,7 @@
  *   4. All hosts wait until they see the result on network file systems (coherence.c).
  *   5. Rank 0 marks the undo as finished, and removes the entries.
  *   6. The temporary files that a host has lost are restored from their copies.
+ *   7. Each leader takes away what the run has left on its host in an earlier stay (absent.c).
  *
  * So a refusal touches no file, and an undo that is killed before step 5 is simply made again. If
  * no other host is involved, rank 0 takes steps 1 to 5 alone, in `lead`.
@@ -336,6 +337,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     jn_free_named(&journal->unsynced);
     if (status == CAIRN_OK) {
         status = journal->temporary.scratch.is_on ? run_in_script(&u) : run(&u);
+    }
+    if (status == CAIRN_OK) {
+        status = take_step(&u, jn_leader_of(&u, u.hosts[u.rank]) == u.rank, jn_clear_left_files);
     }
     journal->has_undone = true;
     jn_trust_caches(&journal->disk);

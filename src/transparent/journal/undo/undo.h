@@ -18,6 +18,7 @@
  *   lingering.c  keeps or removes the files that earlier undos have left for their readers
  *   deleted.c    creates anew the open files that are gone
  *   unsaved.c    refuses to take back what the job has finished while it could not be saved
+ *   absent.c     takes away what the run has left on a host, when it returns there
  *   ceded.c      leaves the files that need no rollback although something else has changed them
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
@@ -197,6 +198,10 @@ cairn_status jn_make_deleted(jn_undo *u);
 cairn_status jn_check_unsaved(const jn_undo *u);
 /* Each rank calls this when an undo is complete. */
 void jn_forget_unsaved(const cairn_journal *journal);
+
+/* absent.c: the first precedes jn_plan_apply, and the second follows the whole undo on each leader. */
+cairn_status jn_list_left_files(const jn_undo *u);
+cairn_status jn_clear_left_files(jn_undo *u);
 
 /* ceded.c */
 /* Follows a check that has failed. Returns whether it has ceded further names. */
