@@ -1,5 +1,5 @@
 /* Records the calls that open a file, that make, remove or move a name, or that set a mode or an
- * attribute. calls.c has resolved their paths into locations, and has waited for their turn
+ * attribute. paths.c has resolved their paths into locations, and has waited for their turn
  * (turns.h), so what a location says is still true when the kernel makes the call.
  *
  * Each function first leaves out the calls that will fail, or whose name does not roll back. It

@@ -30,7 +30,10 @@
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   lookups.c   keeps the program from finding a hidden file
  *   inputs.c    reports reads, and answers repeated ones with the copies of changed inputs
- *   calls.c     decodes system calls into such changes
+ *   ranges.c    decodes a call on the contents of a file
+ *   operation.c decodes any other call on files
+ *   paths.c     resolves its paths, and waits for their turn
+ *   calls.c     sorts the system calls, and announces those that change no file
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
  *   writers.c   ends the processes that may still write to them
