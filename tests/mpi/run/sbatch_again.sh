@@ -33,7 +33,7 @@ run_job() {
 }
 
 section "other lines leave the stopped run alone"
-printf '%s\n' '#!/bin/sh' 'read -r _ <input' './sim "$1" >"res$1"' >"$work/job.sh"
+printf '%s\n' '#!/bin/sh' 'read -r _ <input' 'echo begun >"log$1"' './sim "$1" >"res$1"' >"$work/job.sh"
 echo a >"$work/input"
 expect_new 1 'cairn sbatch job.sh 1'
 expect_new 2 'cairn sbatch job.sh 1' # while the first is queued
@@ -43,6 +43,9 @@ expect_text "$err" 'stopped run in .cairn/1 differs in its .*arguments.*--resume
 expect_new 4 'cairn sbatch --export=ALL,SEED=2 job.sh 1'
 expect_new 5 'SEED=2 cairn sbatch job.sh 1'
 expect_text "$err" 'differs in .SEED' "$what"
+run_job 5
+expect_code 73 "$what: a new run that would overwrite its file"
+expect_text "$err" 'log1 belongs to the stopped run' "$what"
 
 what="an edited script or input"
 cp -p "$work/job.sh" "$room/job.sh" && echo : >>"$work/job.sh"

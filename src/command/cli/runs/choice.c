@@ -7,6 +7,7 @@
 #include "command/cli/run/task.h"
 #include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
+#include "command/cli/sbatch/submission.h"
 #include "command/start/facts.h"
 #include "command/start/question.h"
 #include "command/supervisor/identity.h"
@@ -512,6 +513,22 @@ static cairn_status protect_stopped_runs(const runs_choice *c, cairn_error *erro
     return CAIRN_OK;
 }
 
+/* The same for a job of `cairn sbatch`, whose submission has found such runs. */
+static cairn_status protect_stopped_jobs(const runs_choice *c, cairn_error *error)
+{
+    batch_submission submission = {0};
+    cairn_status status = CAIRN_OK;
+
+    (void)FIELDS_READ(c->dir, &submission, NULL);
+    FIELDS_EACH(other, submission.stopped) {
+        if (status == CAIRN_OK && is_stopped(other)) {
+            status = runs_protect_files(c->dir, c->run, other, false, error);
+        }
+    }
+    FIELDS_FREE(&submission);
+    return status;
+}
+
 /* A run that resumes keeps the variables with which it began. */
 static cairn_status publish_run(runs_choice *c, const char *run, bool resumes, cairn_error *error)
 {
@@ -545,10 +562,13 @@ static cairn_status on_launch(void *context, const char *run, bool resumes, cair
     if (c->may_overwrite) {
         return runs_protect_files(c->dir, run, NULL, true, error);
     }
-    /* A rehearsal puts all files back. */
-    const bool may_be_mistyped = (c->usual[0] != '\0' || c->settings->is_in_front) && !cairn_is_rehearsed(c->dir);
-
-    return may_be_mistyped && !resumes ? protect_stopped_runs(c, error) : CAIRN_OK;
+    if (resumes || cairn_is_rehearsed(c->dir)) { /* a rehearsal puts all files back */
+        return CAIRN_OK;
+    }
+    if (c->usual[0] != '\0' || c->settings->is_in_front) {
+        return protect_stopped_runs(c, error);
+    }
+    return protect_stopped_jobs(c, error);
 }
 
 /* All other code knows a run by the very words of its record. */

@@ -9,8 +9,8 @@ void runs_contest_files(const char *dir);
 /* Finds a contested file that was overwritten. Call it in the run's working directory. */
 bool runs_find_overwritten(const char *dir, const char *run, char name[CAIRN_PATH_BYTES]);
 /* Keeps the transparent run in DIR from overwriting the files of the stopped run in `other`, which
- * is in the working directory, unless `may_overwrite`. In any case it warns when it appends to one.
- * With NULL, it forgets all such files. */
+ * has the same working directory, unless `may_overwrite`. In any case it warns when it appends to
+ * one. With NULL, it forgets all such files. */
 cairn_status runs_protect_files(const char *dir, const char *run, const char *other, bool may_overwrite,
                                 cairn_error *error);
 

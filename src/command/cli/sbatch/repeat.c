@@ -203,7 +203,7 @@ static bool has_changed_file(const char *dir, const batch_submission *submission
 
 typedef struct search {
     const batch_queued *line;
-    const batch_submission *submission;
+    batch_submission *submission;
     bool is_test;
     char found[CAIRN_PATH_BYTES];
     /* Unless a run is found, the user is told of the one that has come closest. */
@@ -246,7 +246,7 @@ static void consider(search *s, const char *dir, batch_queued *stored)
     const bool starts_over = cairn_strings_find(&s->submission->options, "start-over") != NULL;
     cairn_strings runs = {0};
 
-    if (is_other && (starts_over || s->closest[0] != '\0' || s->submission->dir != NULL)) {
+    if (is_other && (starts_over || s->submission->dir != NULL)) {
         return;
     }
     const condition state = condition_of(dir, !is_other, &runs);
@@ -259,8 +259,13 @@ static void consider(search *s, const char *dir, batch_queued *stored)
         }
     } else if (state == IS_ENDING) {
         pass_over(s, dir, CAIRN_EXIT_FAILURE, "has a job that is still ending");
+    } else if (is_stopped && is_other) {
+        fields_add_all(&s->submission->stopped, &runs);
+        if (s->closest[0] == '\0') {
+            pass_over(s, runs.items[0], RUN_CONTINUE, "differs in %s", difference.text);
+        }
     } else if (is_stopped && difference.likeness > RUNS_ALIKE) {
-        pass_over(s, runs.items[0], is_other ? RUN_CONTINUE : CAIRN_EXIT_USAGE, "differs in %s", difference.text);
+        pass_over(s, runs.items[0], CAIRN_EXIT_USAGE, "differs in %s", difference.text);
     } else if (is_stopped) {
         take_stopped(s, dir, stored, &runs);
     }
@@ -299,7 +304,7 @@ static int report(const search *s)
     return s->status;
 }
 
-int repeat_find(const batch_queued *line, const batch_submission *submission, const char *parent, bool is_test,
+int repeat_find(const batch_queued *line, batch_submission *submission, const char *parent, bool is_test,
                 char dir[CAIRN_PATH_BYTES])
 {
     search s = {.line = line, .submission = submission, .is_test = is_test, .status = RUN_CONTINUE};

@@ -13,8 +13,9 @@ void repeat_describe(batch_queued *line, const batch_submission *submission, con
 
 /* Looks in the submission's DIR, or else in those below `parent`. Sets `dir` to that of the run or
  * array that the line resumes, or to "". Returns RUN_CONTINUE, or the exit status of a refusal.
- * With --start-over it finds none, and unless `is_test`, the line never finds those runs again. */
-int repeat_find(const batch_queued *line, const batch_submission *submission, const char *parent, bool is_test,
+ * With --start-over it finds none, and unless `is_test`, the line never finds those runs again.
+ * The submission gets the stopped runs of other lines, whose files its job must not overwrite. */
+int repeat_find(const batch_queued *line, batch_submission *submission, const char *parent, bool is_test,
                 char dir[CAIRN_PATH_BYTES]);
 
 #endif

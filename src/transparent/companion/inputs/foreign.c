@@ -36,8 +36,8 @@ const cairn_input_note *inputs_find_foreign(const cairn_inputs *inputs, const ch
         return NULL;
     }
     /* The other run may have finished or been removed since this one began. */
-    (void)cairn_path_join(buffer, inputs->notes.workdir, note->target);
-    const bool is_needed = cairn_run_record_read(buffer, &record, NULL) == CAIRN_OK && !record->finished;
+    const char *const dir = cairn_input_path_of(&inputs->notes, note->target, buffer);
+    const bool is_needed = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished;
 
     cairn_run_record_free(record);
     return is_needed ? note : NULL;
