@@ -137,7 +137,7 @@ must python3 part.py
 expect_results 'None False 0 False'
 
 write_job <<<"${mpirun[*]} -n 1 python3 part.py"
-for line in "run python3 part.py" "${mpirun[*]} -n 1 python3 part.py" "$job"; do
+for line in "python3 part.py" "${mpirun[*]} -n 1 python3 part.py" "$job"; do
     what="the module in: cairn $line"
     read -r -a words <<<"$line"
     : >"$err"
