@@ -63,7 +63,6 @@ slurm src/transparent/submit/submit.c is preloaded into sbatch
 slurm src/foundation/os/rank/launcher_numbers.c knows each launcher's variables for a rank
 slurm src/transparent/companion/relay/environment.c knows each launcher's variables for a rank
 slurm src/transparent/remote/openmpi/lone.c knows each launcher's variables for a rank
-slurm src/command/cli/run/detect.c knows each launcher's variables for a rank
 slurm jobs/options.h knows each launcher's variables for a rank
 slurm src/transparent/companion/relay/fabric.c lists the variables that libfabric reads
 slurm src/command/cli/run/usage.c names a variable in its help

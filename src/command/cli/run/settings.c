@@ -155,11 +155,11 @@ int run_read_options(run_settings *settings, int argc, char **argv, const char *
         if (id == '?' || id == ':') {
             return refuse_option(settings, &known, id, argv);
         }
-        if (id == OPTION_MPI) {
-            return REFUSE("--mpi: no such option; leave it out. The MPI calls of an unmodified program go through "
-                          "Cairn, unless `cairn run` has --resume-with");
-        }
         status = run_take_option(settings, cairn_usage_option(settings->usage, id), optarg);
+    }
+    if (status == RUN_CONTINUE && settings->mpi != NULL) {
+        return REFUSE("--mpi: no such option; leave it out. The MPI calls of an unmodified program go through Cairn, "
+                      "unless `cairn run` has --resume-with");
     }
     return status;
 }

@@ -11,7 +11,6 @@
 enum {
     OPTION_KILL = 256,
     OPTION_WITHOUT,
-    OPTION_MPI, /* is refused, and would otherwise pass for --mpirun-args */
     OPTION_INCREMENTAL,
     OPTION_NO_INCREMENTAL,
     OPTION_UNDO_FILES,
@@ -25,6 +24,7 @@ typedef struct run_settings {
     /* Options that run.c converts for the supervisor. */
     bool transparent, script, named_state;
     const char *resume_with;
+    const char *mpi; /* is refused; without a row, --mpi would pass for --mpirun-args */
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 

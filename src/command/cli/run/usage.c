@@ -170,7 +170,7 @@ static const cairn_usage_row rows[] = {
     USAGE_BOOL("transparent", 0, run_settings, transparent,
                "save whole processes, as is the default for a program that does not link Cairn. Without -n, a JOB "
                "that links no MPI then runs once"),
-    USAGE_OPTION("mpi", 0, OPTION_MPI, "MODE", USAGE_TEXT, NULL),
+    USAGE_STRING("mpi", 0, run_settings, mpi, "MODE", USAGE_TEXT, NULL),
     USAGE_STRING("resume-with", 0, run_settings, resume_with, "ARGS", USAGE_TEXT,
                  "arguments that replace the program's own in a relaunch, for example to read its own restart file. It "
                  "implies --own-restart, and is quoted as in a shell: `--resume-with '-in \"my restart.in\"'`"),
