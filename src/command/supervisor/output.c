@@ -8,6 +8,7 @@
 #include "command/supervisor/output/slot.h"
 #include "command/supervisor/output/step_logs.h"
 #include "command/supervisor/output/takeover.h"
+#include "command/supervisor/output/wrapper.h"
 #include "command/supervisor/restart/own_restart.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -41,54 +42,52 @@ struct cairn_job_output {
     bool has_ended;
     cairn_step_logs steps; /* of a script */
 
-    bool passes_others;
-    char line[256]; /* of the launcher's standard output */
-    size_t line_bytes;
+    cairn_wrapper_output wrapper;
 };
 
 /* ---------------------------------------------------------------- notices */
 
-static void take_line(cairn_job_output *o)
+static void take_notice(cairn_job_output *o, const char *notice)
 {
-    o->line[o->line_bytes] = '\0';
-
-    const char *at = strstr(o->line, CAIRN_OUTPUT_NOTICE);
     uint32_t rank;
-    if (o->passes_others) { /* a notice may follow an incomplete line */
-        const size_t bytes = at == NULL ? o->line_bytes : (size_t)(at - o->line);
 
-        (void)(bytes == 0 || cairn_console_write_out(o->console, o->line, bytes)); /* the next write reports it */
-    } else if (at == NULL) {
-        cairn_console_write_err(o->console, o->line, o->line_bytes);
+    if (!cairn_take_u32(&notice, &rank) || rank >= o->ranks) {
+        return;
     }
-    if (at != NULL && cairn_take_text(&at, CAIRN_OUTPUT_NOTICE) && cairn_take_u32(&at, &rank) && rank < o->ranks) {
-        cairn_stream *const stream = o->slots[cairn_take_text(&at, CAIRN_OUTPUT_OF_ERRORS)].stream;
+    cairn_stream *const stream = o->slots[cairn_take_text(&notice, CAIRN_OUTPUT_OF_ERRORS)].stream;
 
-        if (stream != NULL) {
-            cairn_stream_set_near(stream, rank, cairn_take_text(&at, CAIRN_OUTPUT_IS_NEAR));
-            cairn_stream_notice(stream, rank);
-            cairn_destination_note_flow(cairn_stream_destination(stream));
-        }
+    if (stream != NULL) {
+        cairn_stream_set_near(stream, rank, cairn_take_text(&notice, CAIRN_OUTPUT_IS_NEAR));
+        cairn_stream_notice(stream, rank);
+        cairn_destination_note_flow(cairn_stream_destination(stream));
     }
-    o->line_bytes = 0;
 }
 
 void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch)
 {
     cairn_destination *const d = cairn_stream_destination(output->slots[0].stream);
 
-    output->passes_others = is_first_launch || d->begins_anew;
+    output->wrapper.shows_beginning = is_first_launch || d->begins_anew;
     d->begins_anew = false;
 }
 
 void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++) {
-        output->line[output->line_bytes++] = data[i];
-        if (data[i] == '\n' || output->line_bytes == sizeof output->line - 1) {
-            take_line(output);
+        const char *const notice = cairn_wrapper_take(&output->wrapper, data[i]);
+
+        if (notice != NULL) {
+            take_notice(output, notice);
         }
     }
+}
+
+cairn_status cairn_output_end_others(cairn_job_output *output, bool has_run_ended, cairn_error *error)
+{
+    if (output->wrapper.has_joined && cairn_output_wait(output, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return cairn_wrapper_end_launch(&output->wrapper, has_run_ended, error);
 }
 
 /* ---------------------------------------------------------------- a reader that leaves */
@@ -227,7 +226,6 @@ cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase pha
 {
     cairn_status status = CAIRN_OK;
 
-    output->line_bytes = 0;
     output->phase = phase;
     output->has_ended = output->has_ended || phase == CAIRN_OUTPUT_ENDED;
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
@@ -698,6 +696,7 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", options->ranks);
     }
     *o = (cairn_job_output){.console = console,
+                            .wrapper.console = console,
                             .ranks = count_ranks(directory, options),
                             .steps.dir = options->kind.is_script ? options->dir : NULL,
                             .slots = {{.file = -1, .direct.fd = -1}, {.file = -1, .direct.fd = -1}}};
@@ -736,6 +735,7 @@ void cairn_output_close(cairn_job_output *output)
         output->console->messages = NULL;
     }
     if (output != NULL) {
+        free(output->wrapper.ending.data);
         free(output->steps.replaced);
     }
     free(output);

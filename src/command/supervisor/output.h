@@ -14,6 +14,7 @@
  *   output/emptied.c      repairs one that a second start has emptied
  *   output/pipe.c         decides whether a pipe gets the earlier lines again
  *   output/consumers.c    finds where a pipe leads
+ *   output/wrapper.c      passes on what a wrapper prints around a program with named state
  *   output/exact.c        joins the ranks' files of a step
  *   output/step_logs.c    puts that in place of the step's lines in its script's log
  *   output/disturbed.c    tells whether a failure or a stop can have caused a difference
@@ -44,10 +45,11 @@ void cairn_output_close(cairn_job_output *output);
 /* Whether any output has been shown, by this supervisor or an earlier one. */
 bool cairn_output_has_shown(const cairn_job_output *output);
 
-/* Takes the launcher's standard output. What is not a notice is passed on to standard error, or to
- * standard output in the first launch, and in one that writes a file from its beginning again. */
+/* Takes the launcher's standard output. output/wrapper.h says where other text than notices goes.
+ * Call the second function before a launch whose ranks keep a journal, and the third after any. */
 void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes);
 void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch);
+cairn_status cairn_output_end_others(cairn_job_output *output, bool has_run_ended, cairn_error *error);
 
 /* Call it before each launch, in which the program may then write its files itself. */
 cairn_status cairn_output_offer(cairn_job_output *output, cairn_error *error);

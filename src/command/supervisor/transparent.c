@@ -225,6 +225,9 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
     if (status == CAIRN_OK && has_ended) {
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE);
     }
+    if (status == CAIRN_OK) {
+        status = cairn_output_end_others(output, has_ended, &error);
+    }
     (void)cairn_output_enter(output, CAIRN_OUTPUT_RUNNING, NULL);
     const bool is_unread = status != CAIRN_OK && verdict.outcome == CAIRN_OUTCOME_STOPPED &&
                            !cairn_output_fd_is_file(control->console->out);

@@ -24,6 +24,8 @@
 #define CAIRN_OUTPUT_NOTICE    "cairn-output "                         /* followed by the rank and a newline; */
 #define CAIRN_OUTPUT_OF_ERRORS " errors" /* before the newline, if it is about RUNDIR_ERRORS */
 #define CAIRN_OUTPUT_IS_NEAR   " near"   /* after that, if the writer has set `is_near` */
+/* The whole notice of a rank with named state that has begun to print into DIR. */
+#define CAIRN_OUTPUT_JOINED CAIRN_OUTPUT_NOTICE "joined\n"
 
 /* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
  * that this journal and output continue those of `served`, and holds that run's working directory.

@@ -122,6 +122,7 @@ void output_open(cairn_process *p, bool is_repeated)
     if (output.launcher < 0 || dup2(is_repeated ? output.aside : output.file.fd, STDOUT_FILENO) < 0) {
         fail("redirect standard output");
     }
+    (void)cairn_write_all(output.launcher, CAIRN_OUTPUT_JOINED, strlen(CAIRN_OUTPUT_JOINED));
 }
 
 static void count_to_end(void)

@@ -34,6 +34,13 @@ EVENTS=kill@setup,kill@restored, undoing -- "${writer[@]}"
 expect_restarts 2 "kills in the repeated setup"
 expect_same plain "a stop, and kills in the repeated setup"
 
+# What a wrapper prints appears once, before and after the program's output, also without a last newline.
+enter wrapped
+EVENTS=kill@20, undoing -- sh -c 'is_first() { [ "${OMPI_COMM_WORLD_RANK-$PMI_RANK}" = 0 ]; }
+    ! is_first || echo before; "$@" || exit; ! is_first || printf after' wrapper "${writer[@]}"
+expect_restarts 1 "a wrapper"
+cmp "$PWD.out" <(echo before && cat "$room/plain.out" && printf after) || fail "a wrapper's output"
+
 # The upgrade step: a program that the journal refuses runs without it, and its run stays so.
 enter without
 undoing -- "${writer[@]}" early
