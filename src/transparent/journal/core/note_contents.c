@@ -479,12 +479,15 @@ static void settle(jn_recorder *recorder, jn_known *known, bool has_paused)
 
 /* Until the log says that an append is over, it cannot be told from another job's with the same
  * bytes. JN_DONE says so. The file's size must say it if the outcome is unknown, or if the entry is
- * to outlast its host (JN_PROMISES). */
+ * to outlast its host (JN_PROMISES). No undo looks for the bytes of an append without a digest. */
 static void log_end_of_append(jn_recorder *recorder, jn_known *known)
 {
-    if ((known->last.flags & (JN_DONE | JN_PROMISES)) == JN_DONE) {
+    const uint32_t flags = known->last.flags;
+    const bool has_digest = (flags & JN_OVERLAPPED) != 0 ? known->last.mode != 0 : (flags & JN_DIGEST) != 0;
+
+    if ((flags & (JN_DONE | JN_PROMISES)) == JN_DONE) {
         rewrite_last(recorder, known);
-    } else {
+    } else if (has_digest || (flags & JN_PROMISES) != 0) {
         settle(recorder, known, false);
     }
 }
