@@ -179,8 +179,8 @@ typedef struct cairn_journal_options {
     /* Whether a cut is to pass over the descriptor with this link in /proc. It may be NULL, and
      * must not call the journal. */
     bool (*is_untouched)(void *context, const char *link);
-    /* Whether this path has an empty file, to which the owner gives the snapshot's contents after the
-     * undo. It may be NULL. */
+    /* Whether this path has an empty file, to which the owner gives the snapshot's contents after
+     * the undo. It may be NULL. */
     bool (*will_refill)(void *context, const char *path);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);

@@ -1,6 +1,6 @@
 /* Linux has many system calls for one purpose: rename, renameat and renameat2 differ only in their
- * arguments. operation.c therefore decodes each call that names a file into an *operation*. lookups.c
- * hides files from that, and paths.c then records it, so neither step decodes arguments.
+ * arguments. operation.c therefore decodes each call that names a file into an *operation*.
+ * lookups.c hides files from that, and paths.c then records it, so neither step decodes arguments.
  *
  * For example, rmdir("out") becomes JN_OP_RMDIR, with a `path` that begins in AT_FDCWD and whose
  * last symbolic link is not followed. All addresses are in the memory of the caller. */

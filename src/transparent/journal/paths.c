@@ -1,8 +1,8 @@
-/* Resolves the paths of an operation (operation.h), waits for the turn of their names (turns.h), and
- * lets names.c record it.
+/* Resolves the paths of an operation (operation.h), waits for the turn of their names (turns.h),
+ * and lets names.c record it.
  *
- * For example, open("log", O_WRONLY | O_TRUNC) is a JN_OP_OPEN. If "log" is a file, the call takes a
- * turn to resize it, and the old bytes are saved. */
+ * For example, open("log", O_WRONLY | O_TRUNC) is a JN_OP_OPEN. If "log" is a file, the call takes
+ * a turn to resize it, and the old bytes are saved. */
 #include "transparent/journal/calls.h"
 
 #include <fcntl.h>

@@ -9,7 +9,8 @@
 cairn_status cairn_offer(cairn_destination *d, int number, cairn_error *error);
 /* Call it often. Remembers the file's new name if it was renamed. */
 void cairn_offer_follow_name(cairn_destination *d);
-/* Precedes a resume. Remembers the new name if the last supervisor was killed before it had seen that. */
+/* Precedes a resume. Remembers the new name if the last supervisor was killed before it had seen
+ * that. */
 void cairn_offer_find_renamed(const cairn_direct *record, const char *directory);
 /* Whether `fd` is a file with the name that the program's file had before the program renamed it, and
  * has nothing but the console's messages. */

@@ -242,8 +242,8 @@ static void tell(const cairn_output_slot *slot, const char *path, bool is_contin
     }
 }
 
-/* The shell has made a new file under the name that the program's had before. That file goes, since a
- * rollback may need the name, and its descriptors lead to the program's file `fd` from now on. */
+/* The shell has made a new file under the name that the program's had before. That file goes, since
+ * a rollback may need the name, and its descriptors lead to the program's file `fd` from now on. */
 static void replace_new_file(cairn_output_slot *slot, int fd)
 {
     cairn_console *const console = slot->setup.console;

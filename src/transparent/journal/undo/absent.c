@@ -1,6 +1,7 @@
-/* An undo cannot reach the own disks of a host that takes no part, so the run's files stay there. They
- * do no harm unless the run returns to that host. So rank 0 stores their paths, and a host's leader
- * reviews them after each undo. It takes away the nodes that the run has made and the snapshot lacks.
+/* An undo cannot reach the own disks of a host that takes no part, so the run's files stay there.
+ * They do no harm unless the run returns to that host. So rank 0 stores their paths, and a host's
+ * leader reviews them after each undo. It takes away the nodes that the run has made and the
+ * snapshot lacks.
  *
  * The lists are in the run's journal, and have paths with their NULs:
  *
@@ -10,8 +11,8 @@
  *   left-1-0     The temporary files of the snapshots with which ranks have moved. Any earlier host
  *                may have them still, so this list stays.
  *
- * A job script's hosts are swept when they are rebuilt (temporary/scratch/rebuild.c). So it lists only
- * the files of revoked steps, which run again without a rebuild. */
+ * A job script's hosts are swept when they are rebuilt (temporary/scratch/rebuild.c). So it lists
+ * only the files of revoked steps, which run again without a rebuild. */
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -141,8 +142,8 @@ static bool is_in_snapshot(void *context, const jn_found *found)
     return item != NULL && item->mode != 0;
 }
 
-/* Returns false if the user has a node there that the snapshot lacks, and that is not proven to be the
- * run's. */
+/* Returns false if the user has a node there that the snapshot lacks, and that is not proven to be
+ * the run's. */
 static bool clear_path(jn_clearing *clearing, const char *path)
 {
     jn_found found;
@@ -190,8 +191,8 @@ static cairn_status review_list(const jn_undo *u, uint64_t host)
     return status;
 }
 
-/* In a copy of the run, the listed nodes are the original's. With `force` the snapshot's own lists may
- * be unreadable. */
+/* In a copy of the run, the listed nodes are the original's. With `force` the snapshot's own lists
+ * may be unreadable. */
 cairn_status jn_clear_left_files(jn_undo *u)
 {
     const cairn_journal *journal = u->journal;

@@ -1,9 +1,10 @@
 /* Two kinds of files need no rollback although something else has changed them. Their names are
  * *ceded*: the undo leaves them as they are.
  *
- *   - The job has put a file into a cache since the snapshot, and something else has replaced that. A
- *     cache holds no results, and any whole version of one of its files serves.
- *   - The shell of a repeated command line has emptied a file, which the journal's owner fills again.
+ *   - The job has put a file into a cache since the snapshot, and something else has replaced that.
+ *     A cache holds no results, and any whole version of one of its files serves.
+ *   - The shell of a repeated command line has emptied a file, which the journal's owner fills
+ *     again.
  *
  * Only a plan that has failed its check shows which files are foreign. So check.c makes the plan
  * again, and then answers for a ceded name as for one that a saved copy stands for. */

@@ -199,7 +199,8 @@ cairn_status jn_check_unsaved(const jn_undo *u);
 /* Each rank calls this when an undo is complete. */
 void jn_forget_unsaved(const cairn_journal *journal);
 
-/* absent.c: the first precedes jn_plan_apply, and the second follows the whole undo on each leader. */
+/* absent.c: the first precedes jn_plan_apply, and the second follows the whole undo on each
+ * leader. */
 cairn_status jn_list_left_files(const jn_undo *u);
 cairn_status jn_clear_left_files(jn_undo *u);
 
