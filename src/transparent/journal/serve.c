@@ -41,7 +41,7 @@
 #define FIRST_PAUSE_MS 10
 #define LAST_PAUSE_MS  2560
 
-/* A kill leaves an append in doubt until the journal has seen it end, so that look comes sooner. */
+/* A kill leaves an append in doubt until the journal has seen it end, so it first looks sooner. */
 #define APPEND_SECONDS 0.0002
 
 #define DECODINGS_MAX 12 /* of one call in a row, for each of the two reasons in `decode` */
@@ -435,6 +435,14 @@ static int use_pause(cairn_journal *journal, int pause)
     return pause < LAST_PAUSE_MS ? 2 * pause : pause;
 }
 
+/* When to look next whether the appends have ended. The wait doubles while one is running. */
+static double next_look(const cairn_journal *journal, double last_call)
+{
+    const double now = cairn_monotonic();
+
+    return jn_has_running_append(journal) ? now + fmax(now - last_call, APPEND_SECONDS) : (double)INFINITY;
+}
+
 void *jn_serve(void *argument)
 {
     cairn_journal *journal = argument;
@@ -442,7 +450,7 @@ void *jn_serve(void *argument)
     bool has_waiters = false;
     double next_review = 0;
     double quiet_since = 0;
-    double append_end = INFINITY;
+    double look_at = INFINITY;
 
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
@@ -454,7 +462,7 @@ void *jn_serve(void *argument)
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
         const double pause_end = quiet_since + ((has_waiters ? FIRST_PAUSE_MS : pause) / 1e3);
         const double deadline = is_settled && !has_waiters ? (double)INFINITY : pause_end;
-        const int ready = await_events(journal, events, CAIRN_COUNT_OF(events), fmin(deadline, append_end));
+        const int ready = await_events(journal, events, CAIRN_COUNT_OF(events), fmin(deadline, look_at));
         const bool has_paused = ready == 0 && cairn_monotonic() >= deadline;
         eventfd_t count;
 
@@ -465,9 +473,9 @@ void *jn_serve(void *argument)
         if (has_paused) {
             pause = use_pause(journal, pause);
         }
-        if (ready == 0 && cairn_monotonic() >= append_end) {
+        if (ready == 0 && cairn_monotonic() >= look_at) {
             jn_finish_calls(journal, false);
-            append_end = INFINITY;
+            look_at = next_look(journal, quiet_since);
         }
         if (events[EVENT_WAKE].revents != 0) {
             (void)eventfd_read(journal->wake, &count);
@@ -480,7 +488,7 @@ void *jn_serve(void *argument)
         if (events[EVENT_CALL].revents != 0) {
             receive(journal, events[EVENT_CALL].revents);
             pause = FIRST_PAUSE_MS;
-            append_end = jn_has_running_append(journal) ? cairn_monotonic() + APPEND_SECONDS : (double)INFINITY;
+            look_at = next_look(journal, cairn_monotonic());
         }
         jn_review_turns(journal);
         has_waiters = review_held(journal, &next_review);
