@@ -313,7 +313,9 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
         }
     }
     /* For the lines of the launcher and of the supervisor. */
-    status = status == CAIRN_OK ? cairn_output_fd_sync(console->out, stream_names[0], error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_output_fd_sync(console->out, stream_names[0], error);
+    }
     if (status == CAIRN_OK && output != NULL && output->slots[1].stream != NULL) {
         status = cairn_output_fd_sync(console->err, stream_names[1], error);
     }
@@ -441,7 +443,9 @@ static cairn_status link_rank(const char *directory, uint32_t rank, const char *
     int fd = -1;
     cairn_status status = open_named(target, O_TRUNC, &fd, error);
 
-    status = status == CAIRN_OK ? cairn_output_fd_sync(fd, target, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_output_fd_sync(fd, target, error);
+    }
     cairn_close(&fd);
     (void)cairn_rundir_child(path, directory, RUNDIR_RANK_OUTPUT, rank, NULL);
     if (status == CAIRN_OK && symlink(target, path) != 0 && errno != EEXIST) {

@@ -68,7 +68,9 @@ static cairn_status open_first_part(const char *dir, uint64_t snapshot, cairn_pa
 
     (void)cairn_store_home(home, dir, snapshot);
     cairn_status status = cairn_store_read(home, snapshot, &commit, error);
-    status = status == CAIRN_OK ? cairn_store_open_part(home, commit, 0, CAIRN_PART_FILE, part, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_store_open_part(home, commit, 0, CAIRN_PART_FILE, part, error);
+    }
     cairn_store_free(commit);
     return status;
 }
