@@ -240,15 +240,14 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     if (is_found && node->access != JN_ACCESS_NONE && jn_has_lost_name(plan, (uint32_t)(node - plan->nodes))) {
         return "has a hard link that was removed, moved or replaced by something other than the job";
     }
-    if (!jn_survives(node)) {
-        return NULL;
-    }
-    const bool lives_elsewhere = !is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node);
+    /* The snapshot may need the original of a split file even if it has no place for the copy. */
+    const bool is_split = node->edit == JN_EDIT_SPLIT && (jn_survives(node) || !node->is_born);
+    const bool lives_elsewhere = jn_survives(node) && !is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node);
 
-    if (node->edit == JN_EDIT_SPLIT || lives_elsewhere) {
+    if (is_split || lives_elsewhere) {
         return "was changed and removed by the job, and has another hard link that the journal cannot find";
     }
-    return is_whole ? NULL : "was shortened or removed by something other than the job";
+    return is_whole || !jn_survives(node) ? NULL : "was shortened or removed by something other than the job";
 }
 
 /* Returns whether the loss of a node does no harm, because a saved copy or an equal file stands for
