@@ -30,7 +30,7 @@ typedef struct review {
     jn_evidence difference; /* in the size or in written bytes */
     jn_evidence other_time; /* a difference in the modification time */
     uint64_t longest;       /* the largest size that all calls together can have given the file */
-    size_t first;           /* `items` before this index are about an earlier node with its id */
+    size_t first;           /* `items` before this index are no part of the chain (verify.c) */
     bool lacks_end;         /* a write that was compared reaches beyond the end of the file */
     bool may_be_short;      /* such writes are to be passed over */
     uint64_t verified;      /* the number of written bytes that were compared */

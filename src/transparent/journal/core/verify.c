@@ -120,6 +120,23 @@ static bool collect(review *r)
     return true;
 }
 
+/* Calls overlap only within a launch, so a chain can begin after the last launch with overlaps. */
+static void skip_overlaps(review *r)
+{
+    const jn_item *overlapped = NULL;
+
+    for (size_t i = 0; i < r->count; i++) {
+        const jn_item *item = &r->plan->items[r->items[i]];
+
+        if (has(&item->entry, JN_OVERLAPPED)) {
+            overlapped = item;
+        }
+        if (overlapped != NULL && item->era == overlapped->era) {
+            r->first = i + 1;
+        }
+    }
+}
+
 /* The size after a call that has succeeded. */
 static uint64_t size_after(const jn_entry *entry)
 {
@@ -208,7 +225,8 @@ static bool review_chain(review *r)
      * file that had the same path. */
     bool has_start = !jn_is_by_path(r->plan, r->node);
 
-    for (size_t i = 0; i < r->count; i++) {
+    r->verified = 0; /* review_writers may have compared the same writes */
+    for (size_t i = r->first; i < r->count; i++) {
         const jn_entry *entry = entry_at(r, i);
 
         if (entry->kind == JN_NAME) {
@@ -344,6 +362,17 @@ static void review_undo(review *r)
     compare_final_time(r, step);
 }
 
+/* Whether the file is longer than the job can ever have made it, which no loss of data explains.
+ * r->longest lacks the sizes in the entries that one with JN_MIXED has replaced. It also lacks the
+ * size that an append has found, if its entry is settled after another rank's truncation. */
+static bool is_longer_than_ever(const review *r)
+{
+    const uint32_t both = JN_APPEND | JN_RESIZE;
+    const bool lacks_sizes = (r->flags & JN_MIXED) != 0 || (r->is_shared && (r->flags & both) == both);
+
+    return is_too_long(r) && !lacks_sizes;
+}
+
 /* A file system may drop writes while its host stays up, as when a server evicts a client. The file
  * then lags behind the job, whereas a foreign change would have given it a later time. Sets
  * *is_behind if it has an earlier time than the job saw, or lacks only the end of its writes. */
@@ -371,7 +400,7 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
     const bool has_telling_time = (r->flags & JN_UNTIMED) == 0 && !may_be_mapped(r, last);
     const bool is_time_of_job = state->mtime >= entry_at(r, 0)->mtime && state->mtime <= jn_later(seen, called);
 
-    if (!has_telling_time || !is_time_of_job || is_too_long(r)) {
+    if (!has_telling_time || !is_time_of_job || is_longer_than_ever(r)) {
         return true;
     }
     const bool lacks_last_write =
@@ -392,7 +421,7 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
     return ok;
 }
 
-/* Whether one call at a time has changed the file, of one rank. */
+/* Whether one call at a time has changed the file from item r->first on, of one rank. */
 static bool forms_chain(const review *r)
 {
     if (r->undo != NULL || r->count == 0) {
@@ -401,7 +430,7 @@ static bool forms_chain(const review *r)
     if (!r->has_rank) { /* it has only guards */
         return true;
     }
-    return !r->is_shared && (r->flags & JN_OVERLAPPED) == 0 && r->node->creation == JN_CREATION_CLEAR;
+    return !r->is_shared && r->first < r->count && r->node->creation == JN_CREATION_CLEAR;
 }
 
 static bool review_changes(review *r)
@@ -410,20 +439,14 @@ static bool review_changes(review *r)
         review_undo(r);
         return true;
     }
-    if (r->count > 0 && !review_writers(r, forms_chain(r))) {
+    skip_overlaps(r);
+    const bool is_chain = forms_chain(r);
+
+    /* If the chain lacks earlier launches, the bounds still show foreign changes from their time. */
+    if (r->count > 0 && !review_writers(r, is_chain && r->first == 0)) {
         return false;
     }
-    return !forms_chain(r) || review_chain(r);
-}
-
-/* Whether the job may have made the file longer than r->longest. The sizes in the entries that one
- * with JN_MIXED has replaced are lost. So is the size that an append has found, if its entry is
- * settled after another rank's truncation. */
-static bool may_have_been_longer(const review *r)
-{
-    const uint32_t both = JN_APPEND | JN_RESIZE;
-
-    return (r->flags & JN_MIXED) != 0 || (r->is_shared && (r->flags & both) == both);
+    return !is_chain || review_chain(r);
 }
 
 /* Sets *why unless a failed host or storage explains the difference or the other time. */
@@ -442,9 +465,9 @@ static bool judge_difference(review *r, jn_node *node, const char **why)
     if (may_lag && !review_lag(r, forms_chain(r), &is_behind)) {
         return false;
     }
-    /* Lost entries explain any difference. Lost data cannot make a file longer than it ever was. */
+    /* Lost entries explain any difference. */
     const bool may_lack_entries = node->state.mtime <= r->open_until;
-    const bool may_lack_data = node->state.mtime <= r->lost_until && (!is_too_long(r) || may_have_been_longer(r));
+    const bool may_lack_data = node->state.mtime <= r->lost_until && !is_longer_than_ever(r);
     const bool is_lost = is_behind || may_lack_entries || may_lack_data;
 
     jn_set_assumed(node, is_lost);
