@@ -132,9 +132,10 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
         return false;
     }
     const jn_node *node = &plan->nodes[removal->node];
+    const bool is_older_than_removal = state->mtime < (int64_t)jn_min(removal->entry.stamp, JN_END);
 
-    /* A power cut may bring back one that the job has made and removed even earlier. */
-    if (plan->sources[removal->source].is_distant && state->mtime < removal->entry.mtime &&
+    /* A power cut may bring back whatever has had the name before the removal. */
+    if (plan->sources[removal->source].is_distant && is_older_than_removal &&
         (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
         return false;
     }
