@@ -43,7 +43,7 @@ static const struct form {
     {JN_CHANGE, RANK, JN_REMOVES, ANY_CALL, "a file is copied before its removal"},
     {JN_CHANGE, RANK, 0, ANY_CALL, "a mapping, or a punched hole"},
     {JN_CHANGE, RANK, JN_CREATES | JN_SETTLED, JN_RESIZE | JN_APPEND | JN_BORN,
-     "a new file; BORN if it is still empty"},
+     "a new file; BORN if empty, with one name"},
     {JN_CHANGE, RANK, JN_BORN | JN_SETTLED, 0, "a file without a name is given one"},
     {JN_CHANGE, UNDO, JN_UNTIMED, 0, "contents are being restored"},
     {JN_CHANGE, UNDO, JN_SETTLED, JN_BORN, "they are restored, or were accepted"},

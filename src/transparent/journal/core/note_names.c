@@ -339,10 +339,12 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
 }
 
 /* Records a node that a creation has left. Another job may have created the file at the same
- * moment, and may have written to it since. So it is taken to be born only if it is still empty. */
+ * moment and written to it, or another rank may have moved an old file there. So it is taken to be
+ * born only if it is empty and has no other name. */
 static int note_birth(jn_recorder *recorder, const slot *found, const jn_creation *creation)
 {
     const bool is_regular = S_ISREG(found->state.mode);
+    const bool is_born = is_regular && found->state.size == 0 && found->state.links <= 1;
     uint32_t flags = flags_of(creation);
     jn_known *known = know(recorder, found);
 
@@ -353,11 +355,11 @@ static int note_birth(jn_recorder *recorder, const slot *found, const jn_creatio
         jn_renew(known, found->node); /* another rank has removed the file that had this inode */
     }
     known->is_exclusive = creation->is_exclusive;
-    known->is_born |= is_regular && found->state.size == 0;
+    known->is_born |= is_born;
     known->was_made_appending = (flags & JN_APPEND) != 0;
-    recorder->newborn = is_regular && found->state.size == 0 ? found->state : (jn_state){0};
+    recorder->newborn = is_born ? found->state : (jn_state){0};
     if (is_regular && !known->is_touched) {
-        flags |= JN_SETTLED | (found->state.size == 0 ? JN_BORN : 0);
+        flags |= JN_SETTLED | (is_born ? JN_BORN : 0);
         jn_put(recorder, jn_entry_of(JN_CHANGE, flags, found->node, &found->state), NULL, 0);
     }
     return 0;
