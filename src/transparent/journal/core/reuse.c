@@ -303,8 +303,8 @@ static bool is_created_after(const jn_plan *plan, const bond *bonds, const jn_it
 
 /* Walks back from the item `last`, and marks the first item of each successor. Returns whether it
  * has marked any. A new file that was removed again may in truth be the older of the two, so it is
- * not marked. With `is_skewed` that also holds for a file that the job has found and then
- * removed. */
+ * not marked unless its own source has removed the other. With `is_skewed`, a file that the job has
+ * found and then removed is not marked either. */
 static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, bool is_skewed)
 {
     const jn_item *named = plan->items; /* the next item with a slot */
@@ -324,8 +324,10 @@ static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, boo
         if (no_bond_crosses && bonds[at].knows_names) {
             const bool may_be_oldest = is_skewed && (is_freed || plan->slots[named->slot].is_changed);
             const bool is_stranger = !may_be_oldest && was_found_there(plan, named);
+            const jn_item *before = &plan->items[bonds[at].previous];
+            const bool is_newer = !is_freed || (before->source == item->source && has(&before->entry, JN_FREES));
 
-            item->is_successor = is_stranger || (!is_freed && is_created_after(plan, bonds, named, at));
+            item->is_successor = is_stranger || (is_newer && is_created_after(plan, bonds, named, at));
             has_marked |= item->is_successor;
             named = plan->items;
         }
