@@ -12,6 +12,7 @@
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
+#include "rank/process.h"
 #include "rank/runtime/allowance.h"
 #include "rank/runtime/messages/flow.h"
 #include "rank/runtime/modules.h"
@@ -151,14 +152,11 @@ static void tell_rehearsal(void)
     }
 }
 
-/* `cairn run` may have taken this program's wrapper for an unmodified program. The MPI_Init of such a
- * rank does not reach libcairnmpi, so this cannot wait for cairn_init. */
-__attribute__((constructor)) static void tell_agent(void)
+void cairn_refuse_if_saved_whole(void)
 {
     const char *const preloaded = getenv("LD_PRELOAD");
     void (*note)(void) = NULL;
 
-    /* A dlsym that fails calls the program's allocator, which may not be ready before main. */
     if (preloaded == NULL || strstr(preloaded, "/libcairn-agent.") == NULL) {
         return;
     }
@@ -178,6 +176,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     uint64_t worst;
     cairn_status status;
 
+    cairn_refuse_if_saved_whole();
     *out = NULL;
     if (p == NULL) {
         cairn_notify(CAIRN_ERROR, "out of memory");

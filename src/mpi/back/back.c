@@ -8,6 +8,7 @@
 #include "foundation/rundir/paths.h"
 #include "rank/channel/link.h"
 #include "rank/membership/membership.h"
+#include "rank/process.h"
 #include "rank/runtime/messages/flow.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
@@ -15,10 +16,12 @@
 
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
+#include <fcntl.h>
 #include <mpi.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 back_state back;
 
@@ -107,14 +110,16 @@ void back_report_missing(const char *name)
 {
     const char *dir = cairn_config_text(CONFIG_DIR);
     char path[CAIRN_PATH_BYTES];
-    FILE *file = NULL;
 
-    if (dir != NULL && cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) == CAIRN_OK) {
-        file = fopen(path, "we");
+    if (dir == NULL || cairn_rundir_path(path, dir, RUNDIR_LACKS, NULL) != CAIRN_OK) {
+        return;
     }
-    if (file != NULL) {
-        (void)fputs(name, file);
-        (void)fclose(file);
+    /* A rank that emptied the file might be killed before it has filled it again. */
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
+
+    if (fd >= 0) {
+        (void)dprintf(fd, "%s\n", name);
+        (void)close(fd);
     }
 }
 
@@ -160,6 +165,9 @@ cairn_process *cairn_mpi_process(void)
 
     if (setup_state == SETUP_FINALIZED) { /* also by cairn_leave; Open MPI may not be finalized */
         return NULL;
+    }
+    if (back.process == NULL) { /* the MPI_Init of a process that is saved whole does not come here */
+        cairn_refuse_if_saved_whole();
     }
     if (back.process == NULL && PMPI_Initialized(&begun) == MPI_SUCCESS && begun) {
         (void)PMPI_Finalized(&begun);

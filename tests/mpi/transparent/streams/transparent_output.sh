@@ -218,7 +218,7 @@ fresh
 heat=$(reachable "$jobs/heat")
 write_program wrapper <<<"echo setup; exec $heat --steps 1000000000 --size 16"
 for redirection in '>' '>>' '>'; do
-    start "run -n 1 --dir $dir --interval 0.1 -- ./wrapper $redirection result"
+    start "run --named-state -n 1 --dir $dir --interval 0.1 -- ./wrapper $redirection result"
     await_snapshot
     stop_by USR2
     cat "$err" >>"$room/all"
