@@ -2,8 +2,8 @@
  * either is compared. But the rollback only takes the rename back, and keeps an edit that the user has
  * made meanwhile. So the rename itself is a read of the file, unless that is fresh.
  *
- * Before the rollback the file may have any name. So it is compared afterwards, and again when the
- * rename is repeated. No copy can stand in for it. */
+ * Before the rollback the file may have any name. So it is compared afterwards, but not when the
+ * rename is repeated, since another rank may have changed it by then. No copy can stand in for it. */
 #include "foundation/rundir/input_files/kept.h"
 #include "transparent/companion/inputs/parts.h"
 
@@ -36,9 +36,6 @@ void cairn_inputs_note_rename(cairn_inputs *inputs, const char *path)
     note.origin = inputs_origin_of(inputs, inputs->reader.attempt);
     (void)pthread_mutex_unlock(&inputs->lock);
 
-    if (counts && repeated != NULL) {
-        compare(inputs, repeated);
-    }
     /* A row after a misread would make the old file count as changed too. */
     if (counts && !inputs->has_misread && cairn_facts_measure(path, how, &note.facts) == 0) {
         inputs_add_unopened(inputs, path, note);
