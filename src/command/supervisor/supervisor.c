@@ -100,8 +100,7 @@ static int examine(supervisor *s)
                             s->program.name, options->ranks,
                             options->kind.saves_processes ? ", or --script if it is a job script" : "");
     }
-    if (!options->kind.saves_processes &&
-        cairn_undo_files_choose(options, &s->program, &s->console, &error) != CAIRN_OK) {
+    if (!options->kind.saves_processes && cairn_undo_files_choose(options, &s->program, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->kind.saves_processes && s->program.kind != CAIRN_PROGRAM_TRANSPARENT) {

@@ -56,27 +56,6 @@ const char *cairn_undo_files_find_lack(void)
     return NULL;
 }
 
-/* For a new run, if no option says so. Cairn's own jobs keep no files from one step to the next. */
-static bool is_default(const cairn_run_options *options, const cairn_program *program, cairn_console *console)
-{
-    if (program->kind == CAIRN_PROGRAM_UNMODIFIED || options->resume_arguments != NULL) {
-        return false;
-    }
-    if (options->in_place || options->survive) {
-        return false;
-    }
-    if (program->is_bundled && !cairn_origin_of(options).undo_files) {
-        return false;
-    }
-    const char *const lack = cairn_undo_files_find_lack();
-
-    if (lack != NULL && program->kind != CAIRN_PROGRAM_UNKNOWN) {
-        cairn_console_print(console, CAIRN_WARNING,
-                            "the program's files will not roll back: %s. --no-undo-files accepts that", lack);
-    }
-    return lack == NULL;
-}
-
 static cairn_status check(const cairn_run_options *options, const cairn_program *program, cairn_error *error)
 {
     const char *const what =
@@ -94,9 +73,9 @@ static cairn_status check(const cairn_run_options *options, const cairn_program 
     }
     if (options->output_option[0] != '\0') {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s's %s does not work with the rollback of files: standard output goes through DIR, which "
-                          "has a file for each rank. Leave it out, or give --no-undo-files",
-                          options->launcher->name, options->output_option);
+                          "%s's %s does not work with %s: standard output goes through DIR, which has a file for each "
+                          "rank",
+                          options->launcher->name, options->output_option, what);
     }
     if (!CAIRN_HAVE_TRANSPARENT) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", what, cairn_undo_files_find_lack());
@@ -110,7 +89,8 @@ static cairn_status check(const cairn_run_options *options, const cairn_program 
     return CAIRN_OK;
 }
 
-static bool is_wanted(const cairn_run_options *options, const cairn_program *program, cairn_console *console)
+/* Without an option, a run keeps its choice, and a branch has that of its snapshot. */
+static bool is_wanted(const cairn_run_options *options)
 {
     if (options->undo_files != CAIRN_UNDO_BY_DEFAULT) {
         return options->undo_files == CAIRN_UNDO_YES;
@@ -120,14 +100,13 @@ static bool is_wanted(const cairn_run_options *options, const cairn_program *pro
     if (earlier != PRECEDENT_NONE) {
         return earlier == PRECEDENT_WITH_JOURNAL;
     }
-    return is_default(options, program, console);
+    return cairn_origin_of(options).undo_files;
 }
 
-cairn_status cairn_undo_files_choose(cairn_run_options *options, cairn_program *program, cairn_console *console,
-                                     cairn_error *error)
+cairn_status cairn_undo_files_choose(cairn_run_options *options, cairn_program *program, cairn_error *error)
 {
     (void)cairn_companion_find(program->companion, NULL); /* only a host without a seccomp listener needs a tool */
-    if (!is_wanted(options, program, console)) {
+    if (!is_wanted(options)) {
         return CAIRN_OK;
     }
     options->kind = cairn_undo_files_run;

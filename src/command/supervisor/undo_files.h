@@ -1,6 +1,5 @@
-/* Whether the files of a run with named state roll back. They do, unless the user has switched that
- * off, or the run has nothing to gain from it, or cannot have it. A run that has snapshots keeps
- * what it began with. */
+/* Whether the files of a run with named state roll back. They do with --undo-files, and if the run
+ * continues from a snapshot that was taken with it. */
 #ifndef CAIRN_SUPERVISOR_UNDO_FILES_H
 #define CAIRN_SUPERVISOR_UNDO_FILES_H
 
@@ -9,8 +8,7 @@
 
 /* Sets options->kind, and program->companion, whose directory has the journal's tools. The
  * program's kind is known. It needs no lock. */
-cairn_status cairn_undo_files_choose(cairn_run_options *options, cairn_program *program, cairn_console *console,
-                                     cairn_error *error);
+cairn_status cairn_undo_files_choose(cairn_run_options *options, cairn_program *program, cairn_error *error);
 /* Why this build or this host can keep no journal, or NULL. */
 const char *cairn_undo_files_find_lack(void);
 /* For a run without a journal. CAIRN_E_STATE: it began with one, and its setup would overwrite the

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# By default, after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
+# --undo-files: after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"
 writer=("$tools/layer_writer" 100)
@@ -41,16 +41,12 @@ EVENTS=kill@20, undoing -- sh -c 'is_first() { [ "${OMPI_COMM_WORLD_RANK-$PMI_RA
 expect_restarts 1 "a wrapper"
 cmp "$PWD.out" <(echo before && cat "$room/plain.out" && printf after) || fail "a wrapper's output"
 
-# The upgrade step: a program that the journal refuses runs without it, and its run stays so.
-enter without
+enter early
 undoing -- "${writer[@]}" early
 expect_code 3 "a file that is opened before MPI_Init"
-expect_text "$err" "with --no-undo-files" "a file that is opened before MPI_Init"
-EVENTS=stop@20, undoing --no-undo-files -- "${writer[@]}" early
-expect_code 85 "--no-undo-files"
-undoing -- "${writer[@]}" early
-expect_code 0 "a run that began without a journal"
+expect_text "$err" "early for writing before MPI_Init" "a file that is opened before MPI_Init"
 
+# These resumes keep the option of their run.
 # The journal saves and rolls back what a repeated setup writes, which takes long on a slow disk.
 enter slow
 EVENTS=stop@20, undoing -- "${writer[@]}"

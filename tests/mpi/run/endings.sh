@@ -82,7 +82,7 @@ expect_no_text "$err" '; restart ' "MPI_Init before cairn_init"
 echo "- it has begun MPI itself, with threads, and there are spares: a warning at once"
 ends own-threads --spares 1
 expect_code 0 "its own MPI beside spares"
-expect_text "$err" 'MPI_COMM_WORLD includes the spares \(2\)' "its own MPI beside spares"
+expect_text "$err" 'MPI_COMM_WORLD includes the spares \(1\)' "its own MPI beside spares"
 
 echo "- cairn run inherits an ignored SIGCHLD"
 run bash -c 'trap "" CHLD; exec "$@"' bash "$cairn" run --named-state --start-over -n 1 --dir "$room/dir" \
