@@ -176,6 +176,9 @@ int cairn_summary_judge(cairn_console *console, const char *dir)
 
 void cairn_summary_no_steps(const cairn_run_options *options, cairn_console *console)
 {
+    if (options->invocation->in_front == 0) { /* the user has called it a job script, which may lack steps this time */
+        return;
+    }
     for (const char *const *name = CAIRN_ARGV("spares", "local", "watch", "wait-timeout"); *name != NULL; name++) {
         if (cairn_strings_find(&options->invocation->options, *name) != NULL) {
             cairn_console_print(console, CAIRN_WARNING,

@@ -11,7 +11,7 @@ on() {
         "STRIKE_LOG=$struck" "STRIKES=${strikes-}" "BLOCKS_DIE=${die-0}" "${slabs_only:+BLOCKS_SLABS_ONLY=1}" \
         "$tools/program_blocks" >"$room/blocks"
     chmod +x "$room/blocks"
-    run "$cairn" run --dir "$dir" --interval off -n "$@" -- "$room/blocks" "${blocks[@]}"
+    run "$cairn" run --named-state --dir "$dir" --interval off -n "$@" -- "$room/blocks" "${blocks[@]}"
 }
 
 # until_step STEP RANKS [OPTION...]: the same, killed after the snapshot of that step.

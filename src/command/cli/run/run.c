@@ -360,8 +360,8 @@ static int check_streams(const command_line *line, const char *mode)
         return CONTINUE;
     }
     return REFUSE("%s's %s does not work with %s: standard input and output go through DIR, which has a file for "
-                  "each rank's output",
-                  options->launcher->name, option, mode);
+                  "each rank's output. Put cairn before the launcher's own line: cairn %s %s ...",
+                  options->launcher->name, option, mode, options->launcher->name, option);
 }
 
 /* The supervisor decides whether the files of named state roll back. */
