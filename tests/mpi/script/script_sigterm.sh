@@ -64,6 +64,7 @@ for tool in keeper loader; do
     mv "$path" "$room/copy/tool" && cp "$room/wrapper" "$path" && : >"$room/hold"
     begin_transparent --script --interval off -- "$job"
     cancel_while_held
+    [ ! -e "$room/copy/tool" ] || mv "$room/copy/tool" "$path" # the stop may end the wrapper before it has done so
 done
 open_ranks
 run_transparent --script --interval off -- "$job"
