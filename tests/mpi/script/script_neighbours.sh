@@ -240,15 +240,18 @@ EOF
 done
 
 begin_case "two ranks and a stream of lines"
+# Rank 1 begins while rank 0 has a grant, so its lines lie within a run of that rank's.
 # shellcheck disable=SC2016 # for the ranks
-program='exec 3>>all.txt; for i in $(seq 3000); do echo "$rank $i" >&3; done; gate end'
+program='exec 3>>all.txt; [ $rank = 0 ] || until [ "$(stat -c %s all.txt)" -gt 3000 ]; do :; done
+    for i in $(seq 20000); do echo "$rank $i" >&3; done; gate end'
 begin_transparent -n 2 --interval off -- bash -c "rank=\${OMPI_COMM_WORLD_RANK:-\$PMI_RANK}; $program"
 await_text "$out" 'at end' 2 && kill_job
 other all.txt other
 pass end
 resume
 expect_code 0 "$what"
-cmp <(sort "$work/all.txt") <({ seq -f '0 %g' 3000 && seq -f '1 %g' 3000 && echo other; } | sort) || fail "$what"
+cmp <(sort "$work/all.txt") <({ seq -f '0 %g' 20000 && seq -f '1 %g' 20000 && echo other; } | sort) ||
+    fail "$what"
 
 as_user+=("$(reachable "$tools/plain_no_listener")")
 shares_lines "shared files, with ptrace"

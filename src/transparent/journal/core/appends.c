@@ -33,6 +33,7 @@ typedef struct append {
     bool has_digest;
     bool was_made;  /* and has reached the storage, unless it has failed */
     bool is_last;   /* its source has no later one */
+    bool is_moved;  /* it was seen in the file, and is not where it was, as after a sort */
     jn_range found; /* where it is in the file, or zeros */
 } append;
 
@@ -339,7 +340,7 @@ static jn_range replaced_by(const tail *t, const append *a)
 }
 
 /* Notes what it means that an append was not found within `leeway` bytes of its offset. */
-static void note_missing(tail *t, const append *a, uint64_t leeway)
+static void note_missing(tail *t, append *a, uint64_t leeway)
 {
     const jn_entry *entry = &a->item->entry;
     const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
@@ -357,8 +358,7 @@ static void note_missing(tail *t, const append *a, uint64_t leeway)
     t->is_overwritten |= (must_be_at_offset && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
     t->has_lost = true;
     t->has_missed |= a->has_digest && a->length <= behind;
-    /* Something may have moved it, as by sorting the file. */
-    t->is_doubtful |= was_seen_in_file && !t->has_undo;
+    a->is_moved = was_seen_in_file && !t->has_undo;
 }
 
 /* Returns false if there is no memory. */
@@ -404,6 +404,7 @@ static bool locate_all(tail *t)
 {
     for (size_t i = 0; i < t->count; i++) {
         t->appends[i].found = (jn_range){0};
+        t->appends[i].is_moved = false;
         if (!locate_one(t, &t->appends[i])) {
             return jn_no_memory(t->plan);
         }
@@ -558,6 +559,33 @@ static jn_range stream_after(const tail *t, const append *a)
     return (jn_range){from, jn_min(a->bound, t->range.to)};
 }
 
+/* Whether the unexplained bytes of the range are exactly those of this append. A run of writes lies
+ * scattered like that if another rank has appended while it had its grant. */
+static bool is_scattered_in(tail *t, const append *a, jn_range rest)
+{
+    const uint64_t covered = jn_min(a->length, t->plan->sample);
+    char *const gathered = t->plan->payload;
+    uint64_t bytes = 0;
+    jn_range gap;
+
+    if (!a->has_digest || !a->was_made || a->found.to != 0) {
+        return false;
+    }
+    t->plan->payload_item = 0;
+    for (; jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
+        const uint64_t wanted = jn_min(gap.to - gap.from, covered - jn_min(bytes, covered));
+
+        if (wanted > 0) {
+            if (read_from(t, gap.from, wanted) != wanted) {
+                return false;
+            }
+            memcpy(gathered + bytes, t->plan->buffer, wanted);
+        }
+        bytes += gap.to - gap.from;
+    }
+    return bytes == a->length && t->plan->files->digest(gathered, covered) == a->item->entry.digest;
+}
+
 /* Gives a rank the bytes of its stream that no entry explains, so that it does not double them if
  * it writes the very same again. */
 static bool add_unexplained(tail *t, const append *a, const char *path)
@@ -565,8 +593,12 @@ static bool add_unexplained(tail *t, const append *a, const char *path)
     jn_range rest = stream_after(t, a);
     jn_range gap;
 
-    for (rest.from = jn_max(rest.from, t->range.from); jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
-        t->is_doubtful = true;
+    rest.from = jn_max(rest.from, t->range.from);
+    const bool is_proved = is_scattered_in(t, a, rest);
+
+    t->is_doubtful |= a->is_moved && !is_proved;
+    for (; jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
+        t->is_doubtful |= !is_proved;
         if (!jn_ranges_add(&t->own, gap) || !jn_ahead_add_lines(&t->plan->ahead, path, a->source->rank, gap)) {
             return false;
         }
@@ -601,7 +633,11 @@ static bool stay(tail *t)
     for (size_t i = 0; ok && i < t->count; i++) {
         const append *a = &t->appends[i];
 
-        ok = !has(&a->item->entry, JN_APPEND) || put_ahead(t, a);
+        if (has(&a->item->entry, JN_APPEND)) {
+            ok = put_ahead(t, a);
+        } else {
+            t->is_doubtful |= a->is_moved;
+        }
     }
     /* When the program creates the file again, that must not empty it. */
     if (ok && t->truncation != NULL && t->range.to > 0) {
