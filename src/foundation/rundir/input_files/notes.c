@@ -125,8 +125,11 @@ bool cairn_input_is_of_kernel(const char *path)
 /* A DIR that holds the working directory has the user's files too. */
 bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path)
 {
-    return cairn_path_is_within(notes->workdir, notes->dir) ? cairn_rundir_owns(notes->dir, path)
-                                                            : cairn_path_is_within(path, notes->dir);
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const inside = cairn_workdir_inside(&notes->view, path, buffer); /* a moved DIR has two paths */
+
+    return cairn_path_is_within(notes->workdir, notes->dir) ? cairn_rundir_owns(notes->dir, inside)
+                                                            : cairn_path_is_within(inside, notes->dir);
 }
 
 bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
