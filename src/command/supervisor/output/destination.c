@@ -108,7 +108,7 @@ bool cairn_destination_is_unused(const cairn_destination *d)
 
 /* ---------------------------------------------------------------- pieces */
 
-static uint64_t console_bytes(const cairn_destination *d)
+uint64_t cairn_destination_console_bytes(const cairn_destination *d)
 {
     const cairn_console *const console = d->console;
 
@@ -118,12 +118,12 @@ static uint64_t console_bytes(const cairn_destination *d)
 
 void cairn_destination_note_size(cairn_destination *d)
 {
-    d->base_size = cairn_output_fd_size(d->fd) - console_bytes(d);
+    d->base_size = cairn_output_fd_size(d->fd) - cairn_destination_console_bytes(d);
 }
 
 uint64_t cairn_destination_expected_size(const cairn_destination *d)
 {
-    return d->base_size + console_bytes(d);
+    return d->base_size + cairn_destination_console_bytes(d);
 }
 
 bool cairn_destination_has_neighbours(const cairn_destination *d)

@@ -127,6 +127,8 @@ bool cairn_destination_is_unused(const cairn_destination *d);
  * thread must be idle. */
 uint64_t cairn_destination_expected_size(const cairn_destination *d);
 void cairn_destination_note_size(cairn_destination *d);
+/* The bytes that this supervisor's console has written to the file. */
+uint64_t cairn_destination_console_bytes(const cairn_destination *d);
 /* Whether other jobs are known to append to the file. The thread must be idle. */
 bool cairn_destination_has_neighbours(const cairn_destination *d);
 

@@ -174,9 +174,11 @@ typedef struct finding {
     bool lacks_later; /* others have followed it, apart from those of the unfinished batch */
 } finding;
 
+/* A file that has only this start's messages was emptied, as a batch system does with a log. */
 static finding examine(cairn_destination *d)
 {
-    const uint64_t size = cairn_output_fd_size(d->fd);
+    const uint64_t all_bytes = cairn_output_fd_size(d->fd);
+    const uint64_t size = all_bytes == cairn_destination_console_bytes(d) ? 0 : all_bytes;
     finding found = {.kept = d->pieces.count};
     cairn_output_piece piece;
 

@@ -276,6 +276,20 @@ empty_meanwhile() {
     cmp <(printf '\0\0\0\0\0\0second\n') "$work/result" || fail "a file that the user has emptied is changed"
 }
 
+echo "- a log that was emptied between two starts gets all lines, although a message precedes them"
+fresh
+write_program twice <<<'echo first; gate go; echo second'
+start "--dir $dir ./twice >>result 2>&1"
+await_text "$work/result" first
+stop_by USR2
+: >"$work/result"
+touch "$room/state/go"
+start "--dir $dir ./twice >>result 2>&1"
+finish
+show=$work/result expect_code 0 "an emptied log"
+grep -v '^cairn: ' "$work/result" >"$work/stdout"
+expect_file stdout "an emptied log" first second
+
 echo "- equal lines do not hide that the file was emptied, and the large copy stays"
 fresh
 write_program same <<<'echo same; gate go; yes same | head -n 300000'
