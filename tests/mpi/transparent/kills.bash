@@ -217,11 +217,7 @@ start_for() {
     local spares=${ways[$1 % ${#ways[@]}]#*:}
     # Each spare costs a process. The first two ways need one spare each.
     [ "$kills_wanted" -gt 2 ] || spares=$((spares < kills_wanted ? spares : kills_wanted))
-    if [ "$spares" -gt 0 ]; then
-        start_transparent --spares "$spares"
-    else
-        start_transparent
-    fi
+    start_transparent --spares "$spares" # also with 0, since the run remembers the last number
 }
 
 # Kills one run until it ends, or $done reaches the number of kills.
