@@ -23,7 +23,7 @@ static void pass_on(cairn_wrapper_output *w, size_t bytes)
     }
 }
 
-/* A notice may follow an incomplete line. */
+/* A notice may follow a wrapper's incomplete line, or a label of the launcher's. */
 static const char *end_line(cairn_wrapper_output *w)
 {
     const size_t bytes = w->line_bytes;
@@ -35,7 +35,9 @@ static const char *end_line(cairn_wrapper_output *w)
         pass_on(w, bytes);
         return NULL;
     }
-    pass_on(w, (size_t)(notice - w->line));
+    if (w->shows_beginning || w->has_joined) {
+        pass_on(w, (size_t)(notice - w->line));
+    }
     w->has_joined |= strcmp(notice, CAIRN_OUTPUT_JOINED) == 0;
     return notice + strlen(CAIRN_OUTPUT_NOTICE);
 }
