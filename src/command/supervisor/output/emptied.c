@@ -73,10 +73,9 @@ void cairn_emptied_mark(const char *dir, bool is_refused)
     (void)cairn_rundir_of_run(output, dir, record->run, RUNDIR_OUTPUT, NULL);
     (void)cairn_rundir_of_run(errors, dir, record->run, RUNDIR_ERRORS, NULL);
     cairn_run_record_free(record);
-    const bool has_errors = mark_stream(errors, STDERR_FILENO, is_refused);
-    const bool has_output = mark_stream(output, STDOUT_FILENO, is_refused);
-
-    if (is_refused && (has_errors || (has_output && cairn_output_fds_are_one(STDOUT_FILENO, STDERR_FILENO)))) {
+    (void)mark_stream(errors, STDERR_FILENO, is_refused);
+    if (mark_stream(output, STDOUT_FILENO, is_refused) && is_refused &&
+        cairn_output_fds_are_one(STDOUT_FILENO, STDERR_FILENO)) {
         divert_messages(dir);
     }
 }
