@@ -49,7 +49,7 @@ fault hook-save 'sleep 1000' && stop_run --force "$dir"
 show=$room/said expect_text "$room/said" 'no last snapshot was taken: .*did not end within 5 s' "$what"
 mend && fault hook-restore 'sleep 1000' && resume_run && finish
 expect_text "$err" 'restore. has failed .*did not end within 5 s.* It is kept' "$what"
-mend && resume_run --without hook && finish # nothing would regain the session
+mend && resume_run --without hook --without hook-timeout && finish # nothing would regain the session
 expect_text "$err" 'so it needs --hook. It is kept' "$what"
 open_gates 1 2 3 && begin_transparent --close-connections --interval off --hook "$hook" -- "$holder" postgres
 end_case continued "${results[@]}"

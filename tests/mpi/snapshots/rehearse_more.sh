@@ -25,8 +25,8 @@ rehearses 5 'too few steps' -- "$walk" 2
 expect_text "$err" 'no result: too few steps' 'too few steps'
 
 echo "exec $walk 2" >"$room/wrapper"
-run "$cairn" rehearse sh "$room/wrapper"
-expect_text "$err" 'no result: too few steps' 'a wrapper without -n and --'
+run "$cairn" rehearse -n 1 sh "$room/wrapper"
+expect_text "$err" 'no result: too few steps' 'a wrapper with -n, and without --'
 
 begin "$cairn" rehearse -n 2 --until 1000000 -- "$walk" 10000000 slow
 until_true 20 compgen -G '.cairn.rehearsal/runs/first/snapshots/*/snapshot.h5' ||
