@@ -74,10 +74,12 @@ expect_no_text "$err" 'nearly full' "$what"
 
 echo old >"$room/deck"
 start "a long manifest" 'gate begin; read -r line <../deck; name=$(printf %0200d 0)
-    for i in $(seq 6000); do : >$0/$name$i; done; head -c 900K ../data >result; gate end'
+    for i in $(seq 6000); do : >$0/$name$i; done; gate listed; head -c 900K ../data >result; gate end'
 await_text "$out" 'at begin' && take_snapshot
 fallocate -l $(($(df -k --output=avail "$small" | tail -n 1) - 2000))K "$small/filler"
 touch "$work/begin"
+# The result must not fill the disk first, since the rows about reads then could not be kept.
+await_text "$err" "the list of the program's files was dropped" && touch "$work/listed"
 await_text "$out" 'at end' && rm "$small/filler" && kill_job
 expect_count "$err" "the list of the program's files was dropped" 1
 echo new >"$room/deck"
