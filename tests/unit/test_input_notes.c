@@ -229,6 +229,40 @@ static void renames_and_ends_concern_only_repeated_work(void)
     end();
 }
 
+/* One rank closes a file at the cut in second 10, and renames it in second 20. */
+static bool is_rename_compared(uint64_t changed_second)
+{
+    const uint64_t second = 1000000000;
+    const cairn_file_facts facts = {.size = 5, .modified_ns = 1, .changed_ns = changed_second * second};
+    const cairn_input_note rename = {
+        CAIRN_NOTED_RENAMED, facts, "token>", "token", {.writer = 9, .attempt = 1, .time_ns = 20 * second}};
+    const cairn_input_note rows[] = {
+        {CAIRN_NOTED_MARK, {0}, "token", NULL, {.writer = 1, .time_ns = 1 * second}},
+        {CAIRN_NOTED_MARK, {0}, "token", NULL, {.writer = 2, .time_ns = 2 * second}},
+        {CAIRN_NOTED_CLOSED, facts, "token", NULL, {.writer = 1, .attempt = 1, .time_ns = 10 * second}},
+        {CAIRN_NOTED_MARK, {0}, "token", NULL, {.writer = 1, .attempt = 1, .time_ns = 21 * second}}};
+    cairn_input_list list = {0};
+
+    begin();
+    for (size_t i = 0; i < CAIRN_COUNT_OF(rows); i++) {
+        cairn_input_notes_add(&notes, &rows[i]);
+    }
+    CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_input_list_read("dir", RUN, &list, NULL), CAIRN_OK);
+    const bool is_compared = cairn_manifest_was_so_at(&list, &rename, 1);
+
+    cairn_input_list_free(&list);
+    end();
+    return is_compared;
+}
+
+static void a_change_after_the_cut_is_no_edit_of_a_renamed_file(void)
+{
+    CU_ASSERT_TRUE(is_rename_compared(3));
+    CU_ASSERT_FALSE(is_rename_compared(11));
+    CU_ASSERT_FALSE(is_rename_compared(0)); /* too recent to be noted */
+}
+
 static void finds_the_copy_of_a_released_listing(void)
 {
     cairn_input_note row = {.kind = CAIRN_NOTED_LISTING};
@@ -373,6 +407,7 @@ UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_m
           {"only a closed output is compared", only_a_closed_output_is_compared},
           {"an identity counts only in its own directory", an_identity_counts_only_in_its_own_directory},
           {"renames and ends concern only repeated work", renames_and_ends_concern_only_repeated_work},
+          {"a change after the cut is no edit of a renamed file", a_change_after_the_cut_is_no_edit_of_a_renamed_file},
           {"reads the row of a link", reads_the_row_of_a_link},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},

@@ -1,6 +1,7 @@
 #include "foundation/rundir/input_files/manifest.h"
 
 #include "foundation/base/invariant.h"
+#include "foundation/os/host/file_time.h"
 #include "foundation/rundir/input_files/places.h"
 
 #include <string.h>
@@ -258,6 +259,13 @@ static const cairn_input_note *find_mark_of(const cairn_input_list *list, const 
     return next;
 }
 
+/* A CLOSED row is measured after its cut, when another rank may have changed the file again. */
+static bool is_as_at_cut(const cairn_input_note *closed)
+{
+    return closed->facts.changed_ns != 0 &&
+           cairn_file_time_is_settled(closed->facts.changed_ns, closed->origin.time_ns);
+}
+
 bool cairn_manifest_was_so_at(const cairn_input_list *list, const cairn_input_note *rename, uint64_t attempt)
 {
     const cairn_input_note *const own = find_mark_of(list, rename);
@@ -279,7 +287,7 @@ bool cairn_manifest_was_so_at(const cairn_input_list *list, const cairn_input_no
     if (last == NULL) {
         return true;
     }
-    return last->kind == CAIRN_NOTED_CLOSED && last->origin.step == rename->origin.step &&
+    return last->kind == CAIRN_NOTED_CLOSED && is_as_at_cut(last) && last->origin.step == rename->origin.step &&
            last->origin.attempt <= attempt && last->facts.size == rename->facts.size &&
            last->facts.modified_ns == rename->facts.modified_ns;
 }

@@ -32,12 +32,13 @@ void cairn_inputs_note_rename(cairn_inputs *inputs, const char *path)
     const cairn_pending_read *const repeated = cairn_pending_next(&inputs->pending, name);
     const bool counts = !inputs_is_fresh(inputs, note.target) && inputs_is_of_user(inputs, path) &&
                         (inputs->count_of_renames++ < COUNTED_MAX || repeated != NULL);
-
-    note.origin = inputs_origin_of(inputs, inputs->reader.attempt);
+    const uint64_t attempt = inputs->reader.attempt;
     (void)pthread_mutex_unlock(&inputs->lock);
 
     /* A row after a misread would make the old file count as changed too. */
     if (counts && !inputs->has_misread && cairn_facts_measure(path, how, &note.facts) == 0) {
+        /* Only now, so that the mark of any rank's change that was measured precedes the row. */
+        note.origin = inputs_origin_of(inputs, attempt);
         inputs_add_unopened(inputs, path, note);
     }
 }
