@@ -139,6 +139,7 @@ last_snapshot() {
     leave_free 16
     CAIRN_DISK_RESERVE=8 start --interval off
     ask 73 snapshot
+    await_status "$dir" '"warning":"the run is not protected'
     ask 0 stop --strict
     finish
     expect_code 85 "$what"

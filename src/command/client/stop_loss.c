@@ -2,6 +2,7 @@
 
 #include "command/client/run_account.h"
 #include "foundation/base/duration.h"
+#include "foundation/os/host/reserve.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
@@ -51,8 +52,11 @@ static bool find_cause(const char *dir, const cairn_run_events *events, char cau
         return false;
     }
     (void)snprintf(cause, CAUSE_BYTES, "%s", warning);
-    return strstr(warning, CAIRN_WARNING_FULL) != NULL || strcmp(warning, CAIRN_WARNING_NO_DISKS) == 0 ||
-           strcmp(warning, CAIRN_WARNING_LOST_RANK) == 0 || strcmp(warning, CAIRN_WARNING_MAY_NOT_FIT) == 0;
+    if (strstr(warning, CAIRN_WARNING_FULL) != NULL) {
+        return strstr(warning, CAIRN_RESERVE_SUFFICES) == NULL;
+    }
+    return strcmp(warning, CAIRN_WARNING_NO_DISKS) == 0 || strcmp(warning, CAIRN_WARNING_LOST_RANK) == 0 ||
+           strcmp(warning, CAIRN_WARNING_MAY_NOT_FIT) == 0;
 }
 
 /* The snapshot from which a resume would continue. One in memory ends with the run. */

@@ -61,6 +61,10 @@ expect_status "$dir" '"state":"stopped"' '"warning":null'
 what="a stop without one"
 start --grace 1
 until_true 10 is_unprotected || show=$room/json fail "$what: no warning"
+"$cairn" stop "$dir" >"$room/stop" 2>&1
+code=$?
+show=$room/stop expect_code 73 "$what, unforced"
+show=$room/stop expect_text "$room/stop" 'would lose the work .* the disk is full' "$what, unforced"
 "$cairn" stop --force "$dir" >"$room/stop" 2>&1 || fail "$what: exit status $?"
 finish
 expect_code 85 "$what"

@@ -27,6 +27,7 @@ uint64_t cairn_reserve_bytes(const cairn_reserve *reserve, const cairn_disk_spac
 bool cairn_reserve_admits(cairn_reserve *reserve, const cairn_disk_space *space, uint64_t bytes);
 /* Writes "needs 24.0 MiB, and the disk has 18.1 MiB free with a reserve of 5.6 MiB". */
 #define CAIRN_RESERVE_TEXT_BYTES 128
+#define CAIRN_RESERVE_SUFFICES   ", which a stop may use" /* follows that text if the snapshot then fits */
 const char *cairn_reserve_describe(char text[static CAIRN_RESERVE_TEXT_BYTES], uint64_t needed,
                                    const cairn_disk_space *space, uint64_t reserve);
 

@@ -228,6 +228,9 @@ static bool fits(const need *sum, cairn_reserve *reserve, char why[static CAIRN_
     reserve->writers = sum->writers;
     if (!cairn_reserve_admits(reserve, &sum->space, sum->bytes)) {
         (void)cairn_reserve_describe(why, sum->bytes, &sum->space, cairn_reserve_bytes(reserve, &sum->space));
+        if (sum->bytes <= sum->space.bytes.free) {
+            (void)cairn_text_append(why, CAIRN_RESERVE_TEXT_BYTES, CAIRN_RESERVE_SUFFICES);
+        }
         return false;
     }
     if (files->free < sum->files + OTHER_FILES + spared) {
