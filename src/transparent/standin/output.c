@@ -39,11 +39,12 @@ static void sync_file(output *o, section *s, const char *path, uint64_t size)
 }
 
 /* The step's supervisor is on this host. So a short read of the open file finds its end, without a
- * request to a server. */
-static int64_t find_size(output *o, section *s)
+ * request to a server. It reads only once, since the agent examines a file whose read returns nothing.
+ * The last look must not take an interrupted read for the end. */
+static int64_t find_size(output *o, section *s, bool is_final)
 {
-    const bool may_read = o->file >= 0 && o->start == o->end;
-    const ssize_t got = may_read ? cairn_pread_all(o->file, o->buffer, OUTPUT_BYTES, o->offset) : -1;
+    const bool may_read = !is_final && o->file >= 0 && o->start == o->end;
+    const ssize_t got = may_read ? pread(o->file, o->buffer, OUTPUT_BYTES, (off_t)o->offset) : -1;
 
     return got >= 0 && got < OUTPUT_BYTES ? (int64_t)o->offset + got : section_size(s, o->entry);
 }
@@ -71,7 +72,7 @@ void output_fetch(output *o, section *s, bool is_final)
     if (is_void(o, s)) {
         return;
     }
-    const int64_t size = find_size(o, s);
+    const int64_t size = find_size(o, s, is_final);
 
     if (size < (int64_t)o->offset) {
         if (is_final && s->error.status == CAIRN_OK) { /* until then the step may supply the rest */
