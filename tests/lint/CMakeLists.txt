@@ -21,6 +21,7 @@ cairn_lint(client_silent ${CAIRN_NM} $<TARGET_OBJECTS:cairn_command_client>
 cairn_lint(ground ${PROJECT_SOURCE_DIR})
 cairn_lint(relaxed ${PROJECT_SOURCE_DIR})
 cairn_lint(helpers ${PROJECT_SOURCE_DIR})
+cairn_lint(mutants ${PROJECT_SOURCE_DIR})
 
 set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
 cairn_lint(layers ${modules})

@@ -8,9 +8,11 @@
 # Prints a table; exits 1 when a bug is not found within SEEDS seeds, or when its text does not fit the source any more.
 # --blind: look as well whether it is found when the simulator does not look at the core's own invariants and messages,
 # only at what comes of them. That is only to know, and takes half of the time.
+# --plant, in the place of --blind: only check that each bug's text fits the source.
 set -eu
-blind=
+blind= only_plants=
 [ "$1" != --blind ] || { blind=yes; shift; }
+[ "$1" != --plant ] || { only_plants=yes; shift; }
 compiler=$1 source=$2 list=$3 work=$4 seeds=$5
 shift 5
 simulators=
@@ -72,6 +74,7 @@ failures=0 count=0 old=
 printf '%-27s %-18s %s%s\n' bug "caught at seed, by" "${blind:+$(printf '%-18s ' 'the same blind')}" "what is wrong"
 for name in $(sed -n 's/^name  *//p' "$list"); do
     planted=$(plant "$name") || exit 1
+    [ -z "$only_plants" ] || continue
     # shellcheck disable=SC2086
     read -r file simulator most seed wrong <<EOF
 $planted
