@@ -189,7 +189,7 @@ cairn_status cairn_link_max(cairn_link *link, uint64_t *value, double seconds, c
 cairn_status cairn_link_max_each(cairn_link *link, uint64_t *values, size_t count, double seconds, const char *what,
                                  cairn_error *error);
 /* The same without a limit. It calls `is_late` once if it has waited for `seconds`. */
-cairn_status cairn_link_max_patiently(cairn_link *link, uint64_t *values, size_t count, double seconds,
+cairn_status cairn_link_max_unlimited(cairn_link *link, uint64_t *values, size_t count, double seconds,
                                       void (*is_late)(void *context), void *context, cairn_error *error);
 /* Modulo 2^64. */
 cairn_status cairn_link_sum(cairn_link *link, uint64_t *value, double seconds, const char *what, cairn_error *error);

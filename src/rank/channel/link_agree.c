@@ -96,7 +96,7 @@ cairn_status cairn_link_max_each(cairn_link *link, uint64_t *values, size_t coun
     return reduce(link, values, count, MPI_MAX, seconds, what, error);
 }
 
-cairn_status cairn_link_max_patiently(cairn_link *link, uint64_t *values, size_t count, double seconds,
+cairn_status cairn_link_max_unlimited(cairn_link *link, uint64_t *values, size_t count, double seconds,
                                       void (*is_late)(void *context), void *context, cairn_error *error)
 {
     static const char what[] = "meeting at a safe point";

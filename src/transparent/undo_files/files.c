@@ -21,7 +21,7 @@
 
 static cairn_process *member; /* the rank, once it has joined */
 static cairn_journal *journal;
-static double patience = 2.0; /* seconds in a meeting, before the others hear of it */
+static double silent_seconds = 2.0; /* in a meeting, before the others hear of it */
 static bool is_holding, has_arrived;
 static uint64_t last_cut;       /* of the journal, in this launch */
 static uint64_t tentative_cut;  /* of the last safe point; 0: it has none */
@@ -103,7 +103,7 @@ static void release(void)
 /* Another rank may need a message that this one sends only after the meeting. */
 static void announce_wait(void *step)
 {
-    patience *= 2;
+    silent_seconds *= 2;
     cairn_tentative_stands(member, *(const uint64_t *)step);
 }
 
@@ -117,7 +117,7 @@ static uint64_t agree_on_cut(bool wants, uint64_t step)
     if (!has_left_steps) {
         cairn_error error;
 
-        if (cairn_link_max_patiently(member->link, values, CAIRN_COUNT_OF(values), patience, announce_wait, &step,
+        if (cairn_link_max_unlimited(member->link, values, CAIRN_COUNT_OF(values), silent_seconds, announce_wait, &step,
                                      &error) != CAIRN_OK) {
             files_fail(member, &error);
         }
