@@ -3,6 +3,7 @@
 # generator's programs, so a rank waits for one peer through shared memory and for another through
 # the network.
 # wide
+# alone
 # timeout: 400
 # covers: src/mpi/front src/mpi/back src/transparent/remote src/transparent/fabric
 # covers: src/transparent/companion tests/mpi/progress

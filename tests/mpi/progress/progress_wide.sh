@@ -3,7 +3,10 @@
 # of them on the other ways, with threads, with snapshots and through kills.
 #
 #   progress_wide.sh [SECTION...]      default: all
+#
+# The ranks yield to each other all the time, so beside other tests it takes five times as long.
 # wide
+# alone
 # timeout: 900
 # covers: src/mpi/front src/mpi/back src/mpi/match src/transparent/remote src/protocols/flow
 # covers: src/rank/runtime/messages tests/mpi/progress
