@@ -101,6 +101,9 @@ variables src/command/cli/sbatch/usage.c names them in its man page
 variables src/extras/tables/cli/kv/kv.c names them in its man page
 variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
+variables src/transparent/opens/record.c runs in the user's program, without the library
+numbers src/transparent/opens/record.c runs in the user's program, without the library
+proc src/transparent/opens/record.c runs in the user's program, without the library
 paths src/transparent/journal/claims/sharing.c has a link of that name among the claims
 processors src/extras/scan/import/import_vectors.c has vector kernels beside portable ones
 processors src/extras/scan/read/batch_columns.c has vector kernels beside portable ones

@@ -5,6 +5,7 @@
 #include "command/supervisor/companion.h"
 #include "command/supervisor/gpu.h"
 #include "command/supervisor/input_files/named.h"
+#include "command/supervisor/input_files/opened.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/logind.h"
@@ -536,6 +537,14 @@ static int end_attempt(supervisor *s)
     return CAIRN_EXIT_AGAIN;
 }
 
+static int refuse_inputs(supervisor *s, const cairn_error *error)
+{
+    if (s->failure_count > 0) {
+        cairn_console_print(&s->console, CAIRN_ERROR, "%s; not restarted", s->failure.text);
+    }
+    return fail(s, error, error->status == CAIRN_E_MISMATCH ? CAIRN_EXIT_NO_SNAPSHOT : cairn_exit_code(error->status));
+}
+
 static int launch_once(supervisor *s)
 {
     cairn_monitor *monitor = NULL;
@@ -555,6 +564,9 @@ static int launch_once(supervisor *s)
     }
     if (s->has_launched && cairn_check_authors(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
+    }
+    if (s->program.notes_opens && cairn_opened_check(&s->run, s->has_launched, &error) != CAIRN_OK) {
+        return refuse_inputs(s, &error);
     }
     if (cairn_risk_go_back(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));

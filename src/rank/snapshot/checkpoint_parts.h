@@ -415,6 +415,8 @@ void cairn_supply_drive(cairn_process *p, double now, double due);
 void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step);
 /* What `save` says now, in memory of its own. The status is that of `save`. */
 cairn_status cairn_region_save(const cairn_region *r, cairn_state *s);
+/* Tells the library that notes the files of named state, if it is loaded, after which cut the rank is. */
+void cairn_tell_opens(uint64_t attempt);
 /* The state of this process and of its in-channels, into a new cut. */
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step);
 /* A copy of the state alone, of no attempt. NULL: no memory. */

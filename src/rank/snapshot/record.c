@@ -6,7 +6,9 @@
 #include "foundation/base/array.h"
 #include "foundation/os/rank/buffered.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/input_files/opens.h"
 
+#include <dlfcn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -173,6 +175,16 @@ cut *cairn_record_aside(cairn_process *p, uint64_t step)
     return c;
 }
 
+void cairn_tell_opens(uint64_t attempt)
+{
+    void (*tell)(uint64_t) = NULL;
+
+    *(void **)&tell = dlsym(RTLD_DEFAULT, CAIRN_OPENS_CUT);
+    if (tell != NULL) {
+        tell(attempt);
+    }
+}
+
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
 {
     checkpoint *own = p->checkpoint;
@@ -180,6 +192,7 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     cut *c = cairn_cut_new(p, own->index.count + (own->files != NULL));
 
     own->cut = c;
+    cairn_tell_opens(attempt);
     if (c != NULL) {
         cairn_record_head(p, c, attempt, step);
     }

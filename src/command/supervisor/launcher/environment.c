@@ -13,6 +13,7 @@
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 
+#include <inttypes.h>
 #include <math.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -202,6 +203,22 @@ static void admit_preloading(cairn_command *command)
     }
 }
 
+/* A rank overwrites the number of its cut in place, so that begins as the longest one. */
+static void describe_opens(const cairn_launch_plan *plan, cairn_command *command)
+{
+    char directory[CAIRN_PATH_BYTES] = "";
+    char workdir[CAIRN_PATH_BYTES] = "";
+
+    (void)cairn_rundir_of_run(directory, plan->options->dir, plan->run_id, RUNDIR_OPENS, NULL);
+    (void)cairn_path_absolute(directory, directory, NULL);
+    if (getcwd(workdir, sizeof workdir) == NULL) {
+        return;
+    }
+    pass_text(command, CONFIG_OPENS, directory);
+    pass_text(command, CONFIG_OPENS_BASE, workdir);
+    cairn_command_setenv(command, cairn_config_name(CONFIG_OPENS_CUT), "%" PRIu64, UINT64_MAX);
+}
+
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command)
 {
     cairn_archive_environment(plan, command);
@@ -213,6 +230,9 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
         set_for_allocation(command);
     }
     set_for_warnings(plan, command);
+    if (plan->program->notes_opens) {
+        describe_opens(plan, command);
+    }
     if (plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */
         cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");

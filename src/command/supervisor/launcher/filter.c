@@ -10,6 +10,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/rundir/input_files/opens.h"
 
 #include <ctype.h>
 
@@ -121,7 +122,8 @@ static bool is_launcher_line(const char *line)
 static bool is_hidden(const char *line)
 {
     return is_library_line(line) || is_launcher_line(line) || starts_with_any(line, slurm_prefixes) ||
-           (strstr(line, loader_prefixes[0]) != NULL && strstr(line, CAIRN_GUARD_NAME) != NULL);
+           (strstr(line, loader_prefixes[0]) != NULL &&
+            (strstr(line, CAIRN_GUARD_NAME) != NULL || strstr(line, CAIRN_OPENS_LIBRARY) != NULL));
 }
 
 bool cairn_filter_is_launchers(const char *line)

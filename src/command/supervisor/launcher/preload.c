@@ -7,6 +7,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/input_files/opens.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 
@@ -47,17 +48,16 @@ static void announce_unmodified(const char *name, const cairn_run_options *optio
                         cairn_path_base(name), recovery);
 }
 
-/* The guard (src/transparent/guard) refuses another MPI where the executable does not show one. It
- * is left out if the user controls the ranks' LD_PRELOAD, or has a list of variables, beside which
- * mpirun accepts no -x. */
-static bool find_guard(const cairn_program *program, const cairn_run_options *options, char path[CAIRN_PATH_BYTES])
+/* Finds a library to preload. There is none if the user controls the ranks' LD_PRELOAD, or has a list
+ * of variables, beside which mpirun accepts no -x. */
+static bool find_library(const char *name, const cairn_run_options *options, char path[CAIRN_PATH_BYTES])
 {
     const char *const arguments = options->launcher_arguments != NULL ? options->launcher_arguments : "";
     char tools[CAIRN_PATH_BYTES];
 
-    return program->may_be_serial && strstr(arguments, "LD_PRELOAD") == NULL && strstr(arguments, "env_list") == NULL &&
+    return strstr(arguments, "LD_PRELOAD") == NULL && strstr(arguments, "env_list") == NULL &&
            getenv("OMPI_MCA_mca_base_env_list") == NULL && cairn_companion_find(path, NULL) == CAIRN_OK &&
-           access(cairn_path_join(path, cairn_path_parent(tools, path), CAIRN_GUARD_NAME), R_OK) == 0;
+           access(cairn_path_join(path, cairn_path_parent(tools, path), name), R_OK) == 0;
 }
 
 void cairn_guard_prepare(const char *dir)
@@ -96,7 +96,7 @@ static bool has_separate_value(char *const *words, size_t index)
            strstr(words[index - 1], "list") == NULL && words[index + 1] != NULL;
 }
 
-/* The list that the ranks would have without the guard, which the caller frees; or NULL. */
+/* The list that the ranks would have without Cairn's libraries, which the caller frees; or NULL. */
 static char *find_users_list(const cairn_run_options *options)
 {
     char **const words =
@@ -128,24 +128,39 @@ void cairn_preload_add_arguments(const cairn_program *program, char *const *word
     }
 }
 
-/* The guard comes last. Returns false without memory. */
+static void add_library(cairn_pack *list, const char *path)
+{
+    cairn_pack_printf(list, "%s%s", list->bytes > 0 ? ":" : "", path);
+}
+
+/* The guard refuses another MPI where the executable does not show one, and comes last. Cairn's own jobs
+ * compare their input themselves. Returns false without memory. */
 static bool list_libraries(cairn_program *program, const cairn_run_options *options)
 {
+    const bool may_name_state = program->kind != CAIRN_PROGRAM_UNMODIFIED && !options->own_restart;
     char guard[CAIRN_PATH_BYTES];
+    char opens[CAIRN_PATH_BYTES];
+    cairn_pack list = {0};
 
-    program->has_guard = find_guard(program, options, guard);
-    if (!program->has_guard) {
+    program->has_guard = program->may_be_serial && find_library(CAIRN_GUARD_NAME, options, guard);
+    program->notes_opens = may_name_state && !program->is_bundled && find_library(CAIRN_OPENS_LIBRARY, options, opens);
+    if (!program->has_guard && !program->notes_opens) {
         return true;
     }
     char *const own = find_users_list(options);
-    const int length =
-        asprintf(&program->preload_list, "%s%s%s", own != NULL ? own : "", own != NULL ? ":" : "", guard);
 
-    free(own);
-    if (length < 0) {
-        program->preload_list = NULL;
+    if (own != NULL) {
+        add_library(&list, own);
     }
-    return length >= 0;
+    if (program->notes_opens) {
+        add_library(&list, opens);
+    }
+    if (program->has_guard) {
+        add_library(&list, guard);
+    }
+    free(own);
+    program->preload_list = cairn_pack_string(&list);
+    return program->preload_list != NULL;
 }
 
 cairn_status cairn_preload_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,

@@ -1,5 +1,6 @@
 /* Examines the program of a run that saves no processes. One that shows no MPI gets the guard
- * preloaded, which refuses another MPI than Cairn's. */
+ * preloaded, which refuses another MPI than Cairn's. One that may name its state gets the library
+ * that notes its files. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 #define CAIRN_SUPERVISOR_LAUNCHER_PRELOAD_H
 

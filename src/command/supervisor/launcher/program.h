@@ -25,6 +25,7 @@ typedef struct cairn_program {
     bool may_be_serial; /* nothing shows that it uses MPI */
     bool uses_gpu;      /* it is linked with the library of one */
     bool has_guard;     /* src/transparent/guard is preloaded */
+    bool notes_opens;   /* so is src/transparent/opens */
     char *preload_list; /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
 
     char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */

@@ -2,7 +2,6 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
-#include "foundation/os/path.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -97,4 +96,18 @@ bool cairn_place_is_temporary(const char *workdir, const char *path)
     }
     return cairn_path_is_within(path, "/tmp") || cairn_path_is_within(path, "/var/tmp") ||
            cairn_path_is_within(path, "/dev/shm");
+}
+
+const char *cairn_place_source_of(const char *path, char source[static CAIRN_PATH_BYTES])
+{
+    const char *const base = cairn_path_base(path);
+    const size_t directory = (size_t)(base - path);
+
+    if (directory < strlen(CAIRN_PYTHON_CACHE) ||
+        !cairn_starts_with(base - strlen(CAIRN_PYTHON_CACHE), CAIRN_PYTHON_CACHE)) {
+        return path;
+    }
+    (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(CAIRN_PYTHON_CACHE)), path,
+                            (int)strcspn(base, "."), base);
+    return source;
 }

@@ -2,7 +2,7 @@
 #ifndef CAIRN_RUNDIR_INPUT_FILES_PLACES_H
 #define CAIRN_RUNDIR_INPUT_FILES_PLACES_H
 
-#include <stdbool.h>
+#include "foundation/os/path.h"
 
 #define CAIRN_PYTHON_CACHE "/__pycache__/"
 
@@ -18,5 +18,8 @@ bool cairn_place_is_cache(const char *workdir, const char *path);
 bool cairn_place_is_package(const char *path);
 /* Whether it is in /tmp, /var/tmp or /dev/shm. */
 bool cairn_place_is_temporary(const char *workdir, const char *path);
+/* Python does not open a module whose compiled form is up to date. This returns the module
+ * for such a form, and otherwise `path`. */
+const char *cairn_place_source_of(const char *path, char source[static CAIRN_PATH_BYTES]);
 
 #endif

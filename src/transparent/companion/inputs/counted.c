@@ -45,7 +45,7 @@ static cairn_read_answer note_read(cairn_inputs *inputs, const char *path, uint6
     if (access(path, R_OK) != 0) {
         return inputs_miss(inputs, path) ? CAIRN_READ_GOES_ON : CAIRN_READ_HALTS;
     }
-    if (cairn_place_is_package(path) || !inputs_locate(inputs, inputs_source_of(path, source), paths, &note)) {
+    if (cairn_place_is_package(path) || !inputs_locate(inputs, cairn_place_source_of(path, source), paths, &note)) {
         inputs_leave_to_thread(inputs, path, REPORT_UNCOUNTED);
         return CAIRN_READ_GOES_ON;
     }

@@ -13,20 +13,6 @@
 #include "transparent/companion/inputs/parts.h"
 #include "transparent/journal/store/disk.h"
 
-const char *inputs_source_of(const char *path, char source[static CAIRN_PATH_BYTES])
-{
-    const char *const base = cairn_path_base(path);
-    const size_t directory = (size_t)(base - path);
-
-    if (directory < strlen(CAIRN_PYTHON_CACHE) ||
-        !cairn_starts_with(base - strlen(CAIRN_PYTHON_CACHE), CAIRN_PYTHON_CACHE)) {
-        return path;
-    }
-    (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(CAIRN_PYTHON_CACHE)), path,
-                            (int)strcspn(base, "."), base);
-    return source;
-}
-
 static bool is_in_mpi_session(const char *path)
 {
     for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {

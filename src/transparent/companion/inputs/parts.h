@@ -113,8 +113,6 @@ bool names_cover(const jn_table *table, const char *name);
 void names_clear(jn_table *table);
 
 /* --- owners.c --- */
-/* Python does not open a module whose compiled form is up to date. The input is the module. */
-const char *inputs_source_of(const char *path, char source[static CAIRN_PATH_BYTES]);
 /* cairn_input_locate for the user's files. */
 bool inputs_locate(const cairn_inputs *inputs, const char *path, char paths[2][CAIRN_PATH_BYTES],
                    cairn_input_note *note);

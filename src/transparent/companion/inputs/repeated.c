@@ -8,6 +8,7 @@
  * refused. */
 #include "foundation/base/fail.h"
 #include "foundation/rundir/input_files/kept.h"
+#include "foundation/rundir/input_files/places.h"
 #include "transparent/companion/inputs/parts.h"
 
 cairn_pending_read *inputs_find_pending(const cairn_inputs *inputs, const char *name, const char *target)
@@ -71,9 +72,9 @@ cairn_kept_answer cairn_inputs_find_kept(cairn_inputs *inputs, const char *path,
 {
     char sources[2][CAIRN_PATH_BYTES];
     char names[2][CAIRN_PATH_BYTES];
-    const char *const source = opens ? inputs_source_of(path, sources[0]) : path;
+    const char *const source = opens ? cairn_place_source_of(path, sources[0]) : path;
     const char *const target =
-        cairn_input_name_of(&inputs->notes, opens ? inputs_source_of(real, sources[1]) : real, names[1]);
+        cairn_input_name_of(&inputs->notes, opens ? cairn_place_source_of(real, sources[1]) : real, names[1]);
     const char *const given = cairn_input_name_given(&inputs->notes, source, names[0]);
     const char *const name = given != NULL ? given : target;
 

@@ -148,7 +148,7 @@ void inputs_examine(cairn_inputs *inputs, opened_file file)
     char paths[2][CAIRN_PATH_BYTES];
     cairn_input_note note = {.kind = CAIRN_NOTED_READ};
 
-    if (!inputs_locate(inputs, inputs_source_of(file.path, source), paths, &note)) {
+    if (!inputs_locate(inputs, cairn_place_source_of(file.path, source), paths, &note)) {
         if (file.why == REPORT_UNCOUNTED && access(file.path, F_OK) != 0 && errno == ENOENT &&
             inputs_miss(inputs, file.path)) {
             note_vanished(inputs, file);

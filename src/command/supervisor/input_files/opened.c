@@ -1,0 +1,175 @@
+/* The next launch reads again what the setup of any launch has read, and what the steps since the newest
+ * snapshot have. Files that the job itself changes are left out. To resume a rebuilt program is a purpose
+ * of named state, so the executable counts only if Cairn or the batch system repeats the launch. */
+#include "command/supervisor/input_files/opened.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/opens.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+typedef struct reading {
+    const cairn_run *run;
+    bool is_unasked;       /* nobody has typed a command for this launch */
+    cairn_input_list rows; /* in the terms of the manifest */
+} reading;
+
+/* ---------------------------------------------------------------- the records */
+
+static bool is_repeated(const reading *r, const cairn_open_record *record)
+{
+    switch (record->kind) {
+    case CAIRN_OPEN_STEP:
+        return record->number >= r->run->newest_snapshot;
+    case CAIRN_OPEN_PROGRAM:
+        return r->is_unasked && record->number + 1 == r->run->record->launches;
+    default:
+        return record->kind == CAIRN_OPEN_SETUP;
+    }
+}
+
+static bool add_row(reading *r, cairn_input_note row)
+{
+    if (!CAIRN_RESERVE(r->rows.items, r->rows.capacity, r->rows.count + 1)) {
+        return false;
+    }
+    r->rows.items[r->rows.count++] = row;
+    return true;
+}
+
+/* Skips a torn record. Returns false without memory. */
+static bool add_record(reading *r, const char *begin, const char *end)
+{
+    cairn_open_record record;
+
+    if (end - begin <= (ptrdiff_t)sizeof record || end[-1] != '\0') {
+        return true;
+    }
+    memcpy(&record, begin, sizeof record);
+    const char *const given = begin + sizeof record;
+    const char *const real = given + strlen(given) + 1;
+
+    if (real == end) {
+        return true;
+    }
+    if (record.kind == CAIRN_OPEN_CHANGE) {
+        return add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = given}) &&
+               add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = real});
+    }
+    const cairn_file_facts facts = {.size = record.size, .modified_ns = record.modified_ns, .digest = record.digest};
+
+    return !is_repeated(r, &record) ||
+           add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_READ, .facts = facts, .name = given, .target = real});
+}
+
+static cairn_status add_file(reading *r, const char *path, cairn_error *error)
+{
+    char *data = NULL;
+    size_t bytes = 0;
+
+    if (cairn_file_read(path, SIZE_MAX, &data, &bytes, error) != CAIRN_OK) {
+        return error->status;
+    }
+    bool has_memory = cairn_input_list_own(&r->rows, data) != NULL;
+    const char *at = has_memory ? memmem(data, bytes, CAIRN_OPENS_MARK, sizeof CAIRN_OPENS_MARK) : NULL;
+
+    while (has_memory && at != NULL) {
+        const char *const end = data + bytes;
+        const char *const next = memmem(at + 1, (size_t)(end - at - 1), CAIRN_OPENS_MARK, sizeof CAIRN_OPENS_MARK);
+
+        has_memory = add_record(r, at, next != NULL ? next : end);
+        at = next;
+    }
+    return has_memory ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", path);
+}
+
+static cairn_status read_records(reading *r, const char *directory, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (status == CAIRN_OK) {
+            status = add_file(r, cairn_path_join(path, directory, entry.name), error);
+        }
+    }
+    if (r->rows.count > 0) {
+        qsort(r->rows.items, r->rows.count, sizeof *r->rows.items, cairn_input_note_order);
+    }
+    return status;
+}
+
+/* ---------------------------------------------------------------- the comparison */
+
+/* With `--dir .` the ranks note Cairn's files too. */
+static bool is_own(const reading *r, const cairn_input_note *row)
+{
+    char dir[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_manifest_is_written(&r->rows, row->name) || cairn_manifest_is_written(&r->rows, row->target)) {
+        return true;
+    }
+    return realpath(r->run->options->dir, dir) != NULL && cairn_path_absolute(path, row->target, NULL) == CAIRN_OK &&
+           cairn_rundir_owns(dir, path);
+}
+
+/* A file outside the working directory may be on a disk that only the ranks' hosts have. */
+static bool differs(const cairn_input_note *row, cairn_present_file *file)
+{
+    if (file->failure != 0) {
+        return row->name[0] != '/';
+    }
+    return cairn_file_compare(&row->facts, file) != CAIRN_FILE_SAME;
+}
+
+static cairn_status compare(const reading *r, cairn_error *error)
+{
+    for (cairn_manifest_rows rows = {0}; cairn_manifest_next(&r->rows, &rows);) {
+        cairn_present_file file = cairn_file_look_at(rows.begin->name);
+
+        for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+            if (row->kind == CAIRN_NOTED_READ && !is_own(r, row) && differs(row, &file)) {
+                return cairn_fail(error, CAIRN_E_MISMATCH,
+                                  "the input file %.200s %s, and the program may read it again. Put the old file "
+                                  "back and resume, or add --force to go on with this one; to begin anew: --start-over",
+                                  row->name, file.failure != 0 ? "cannot be found or read" : "has changed");
+            }
+        }
+    }
+    return CAIRN_OK;
+}
+
+/* Without a snapshot, a command that is typed again starts on the files as they are now. */
+static bool accepts_present_files(const cairn_run *run)
+{
+    return run->options->force || (!run->has_state && !cairn_identity_means_to_resume(run->options));
+}
+
+cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_error *error)
+{
+    reading r = {.run = run, .is_unasked = is_relaunch || cairn_scheduler_was_requeued()};
+    char directory[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_of_run(directory, run->options->dir, run->record->run, RUNDIR_OPENS, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (!is_relaunch && accepts_present_files(run) && cairn_remove_tree(directory, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_status status = read_records(&r, directory, error);
+
+    if (status == CAIRN_OK) {
+        status = compare(&r, error);
+    }
+    cairn_input_list_free(&r.rows);
+    return status == CAIRN_OK ? cairn_make_directories(directory, error) : status;
+}

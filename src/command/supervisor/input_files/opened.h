@@ -1,0 +1,11 @@
+/* A program with named state begins anew in each launch, and reads its input files again. So no launch
+ * begins if a file that it would read again has changed (foundation/rundir/input_files/opens.h). */
+#ifndef CAIRN_SUPERVISOR_INPUT_FILES_OPENED_H
+#define CAIRN_SUPERVISOR_INPUT_FILES_OPENED_H
+
+#include "command/supervisor/record.h"
+
+/* Before each launch of a program whose opens are noted. CAIRN_E_MISMATCH names such a file. */
+cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_error *error);
+
+#endif

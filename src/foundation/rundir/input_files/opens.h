@@ -1,0 +1,36 @@
+/* RUNDIR_OPENS: the files that the ranks of a program with named state have read and changed. No
+ * companion watches such a rank, so a preloaded library (transparent/opens) appends a record for each
+ * to the file of its host. The supervisor reads them before a launch (input_files/opened.h).
+ *
+ * A record is a cairn_open_record and two names, each with its NUL: the one that the program has given,
+ * and the one without symbolic links. A name is relative to the run's working directory, or absolute if
+ * the file is elsewhere. Each record begins with the mark, so a torn one spoils no other. */
+#ifndef CAIRN_RUNDIR_INPUT_FILES_OPENS_H
+#define CAIRN_RUNDIR_INPUT_FILES_OPENS_H
+
+#include "foundation/base/checksum.h"
+
+#define CAIRN_OPENS_LIBRARY "libcairn-opens.so"
+#define CAIRN_OPENS_MARK    "\nopens1" /* with its NUL; the digit is the format */
+
+/* libcairn calls this function of the library, with a uint64_t, at its first safe point and at each cut. */
+#define CAIRN_OPENS_CUT "cairn_opens_cut"
+
+/* These letters are stored. */
+typedef enum cairn_open_kind {
+    CAIRN_OPEN_SETUP = 's',   /* a read before the first safe point, which each launch repeats */
+    CAIRN_OPEN_STEP = 'r',    /* a later one; `number` is the attempt of the rank's last cut */
+    CAIRN_OPEN_PROGRAM = 'x', /* the executable; `number` is the launch */
+    CAIRN_OPEN_CHANGE = 'w'   /* the job writes, moves or removes it, so neither it nor anything below is an input */
+} cairn_open_kind;
+
+typedef struct cairn_open_record {
+    char mark[sizeof CAIRN_OPENS_MARK];
+    uint64_t kind, number;
+    uint64_t size, modified_ns;
+    cairn_digest digest; /* zeros: the file is too large */
+} cairn_open_record;
+
+static_assert(sizeof(cairn_open_record) == 56);
+
+#endif

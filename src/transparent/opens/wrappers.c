@@ -1,0 +1,178 @@
+/* libcairn-opens.so is preloaded into the ranks of a program with named state. These wrappers tell
+ * record.c which files the program reads and which it changes, and pass each call on.
+ *
+ * A change is noted before its call, since the rank may be killed right after it. A new file has no real
+ * name until then, so that is noted afterwards too.
+ *
+ * Fortran opens its inputs for writing as well. So an open with O_RDWR is a read, and the descriptor is
+ * *undecided* until the program first writes to it. A mark that outlasts its file does no harm, since it
+ * only has another write noted. */
+#include "transparent/opens/record.h"
+
+#include <aio.h>
+#include <dlfcn.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define DESCRIPTORS 1024
+
+static _Atomic bool is_undecided[DESCRIPTORS];
+
+/* Another library's constructor may call a wrapper first, so each finds its function when it is called. */
+#define NEXT(name)                                                                                                     \
+    __extension__({                                                                                                    \
+        static _Atomic(typeof(&name)) next;                                                                            \
+        if (next == NULL) {                                                                                            \
+            next = (typeof(&name))dlsym(RTLD_NEXT, #name);                                                             \
+        }                                                                                                              \
+        next;                                                                                                          \
+    })
+#define WRAPPER __attribute__((visibility("default")))
+
+/* ---------------------------------------------------------------- opens */
+
+static bool changes(int flags)
+{
+    return (flags & O_ACCMODE) == O_WRONLY || (flags & (O_TRUNC | O_APPEND | O_EXCL)) != 0;
+}
+
+static void before_open(int base, const char *path, int flags)
+{
+    if (path == NULL || (flags & (O_PATH | O_DIRECTORY)) != 0) {
+        return;
+    }
+    if (changes(flags)) {
+        cairn_opens_note_change(base, path);
+    } else {
+        cairn_opens_note_read(base, path);
+    }
+}
+
+static int after_open(int base, const char *path, int flags, int fd)
+{
+    const bool may_write = (flags & O_ACCMODE) == O_RDWR;
+
+    if (fd < 0) {
+        return fd;
+    }
+    if (changes(flags) || (may_write && fd >= DESCRIPTORS)) {
+        cairn_opens_note_change(base, path);
+    } else if (may_write) {
+        is_undecided[fd] = true;
+    }
+    return fd;
+}
+
+#define OPEN(name, base, ...)                                                                                          \
+    before_open(base, path, flags);                                                                                    \
+    return after_open(base, path, flags, NEXT(name)(__VA_ARGS__));
+
+#define TAKE_MODE()                                                                                                    \
+    va_list rest;                                                                                                      \
+    va_start(rest, flags);                                                                                             \
+    const mode_t mode = (flags & O_CREAT) != 0 || (flags & O_TMPFILE) == O_TMPFILE ? va_arg(rest, mode_t) : 0;         \
+    va_end(rest);
+
+/* The names that end with _2 are called by programs that were built with _FORTIFY_SOURCE. */
+#define WRAP_OPENS(open, openat, open_2, openat_2)                                                                     \
+    WRAPPER int open(const char *path, int flags,                                                                      \
+                     ...){TAKE_MODE() OPEN(open, AT_FDCWD, path, flags, mode)} WRAPPER int                             \
+    openat(int base, const char *path, int flags,                                                                      \
+           ...){TAKE_MODE() OPEN(openat, base, base, path, flags, mode)} WRAPPER int                                   \
+    open_2(const char *path, int flags);                                                                               \
+    WRAPPER int open_2(const char *path, int flags){OPEN(open_2, AT_FDCWD, path, flags)} WRAPPER int openat_2(         \
+        int base, const char *path, int flags);                                                                        \
+    WRAPPER int openat_2(int base, const char *path, int flags)                                                        \
+    {                                                                                                                  \
+        OPEN(openat_2, base, base, path, flags)                                                                        \
+    }
+
+/* The C library writes a stream without calling a wrapper, so none is undecided. */
+static int flags_of(const char *mode)
+{
+    return mode[0] == 'r' && strchr(mode, '+') == NULL ? O_RDONLY : O_WRONLY;
+}
+
+#define WRAP_STREAM(name, parameters, ...)                                                                             \
+    WRAPPER FILE *name parameters                                                                                      \
+    {                                                                                                                  \
+        before_open(AT_FDCWD, path, flags_of(mode));                                                                   \
+        FILE *const opened = NEXT(name)(__VA_ARGS__);                                                                  \
+                                                                                                                       \
+        if (opened != NULL && path != NULL) {                                                                          \
+            (void)after_open(AT_FDCWD, path, flags_of(mode), fileno(opened));                                          \
+        }                                                                                                              \
+        return opened;                                                                                                 \
+    }
+
+/* ---------------------------------------------------------------- changes */
+
+static void before_write(int fd)
+{
+    if (fd >= 0 && fd < DESCRIPTORS && is_undecided[fd]) {
+        is_undecided[fd] = false;
+        cairn_opens_note_change(fd, NULL);
+    }
+}
+
+#define WRAP_WRITE(type, name, fd, parameters, ...)                                                                    \
+    WRAPPER type name parameters                                                                                       \
+    {                                                                                                                  \
+        before_write(fd);                                                                                              \
+        return NEXT(name)(__VA_ARGS__);                                                                                \
+    }
+
+/* For a call that changes the file `a`, and leaves one under the name `b`. */
+#define WRAP_NAMES(name, base_of_a, a, base_of_b, b, parameters, ...)                                                  \
+    WRAPPER int name parameters                                                                                        \
+    {                                                                                                                  \
+        cairn_opens_note_change(base_of_a, a);                                                                         \
+        cairn_opens_note_change(base_of_b, b);                                                                         \
+        const int result = NEXT(name)(__VA_ARGS__);                                                                    \
+                                                                                                                       \
+        cairn_opens_note_change(base_of_b, b);                                                                         \
+        return result;                                                                                                 \
+    }
+#define WRAP_NAME(name, base, a, ...) WRAP_NAMES(name, base, a, base, a, __VA_ARGS__)
+#define SHARED(fd)                    ((protection & PROT_WRITE) != 0 && (flags & MAP_SHARED) != 0 ? (fd) : -1)
+
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name, bugprone-reserved-identifier) */
+WRAP_OPENS(open, openat, __open_2, __openat_2)
+WRAP_OPENS(open64, openat64, __open64_2, __openat64_2)
+WRAP_STREAM(fopen, (const char *path, const char *mode), path, mode)
+WRAP_STREAM(fopen64, (const char *path, const char *mode), path, mode)
+WRAP_STREAM(freopen, (const char *path, const char *mode, FILE *stream), path, mode, stream)
+WRAP_STREAM(freopen64, (const char *path, const char *mode, FILE *stream), path, mode, stream)
+
+WRAP_WRITE(ssize_t, write, fd, (int fd, const void *data, size_t bytes), fd, data, bytes)
+WRAP_WRITE(ssize_t, pwrite, fd, (int fd, const void *data, size_t bytes, off_t at), fd, data, bytes, at)
+WRAP_WRITE(ssize_t, pwrite64, fd, (int fd, const void *data, size_t bytes, off64_t at), fd, data, bytes, at)
+WRAP_WRITE(ssize_t, writev, fd, (int fd, const struct iovec *parts, int count), fd, parts, count)
+WRAP_WRITE(ssize_t, pwritev, fd, (int fd, const struct iovec *parts, int count, off_t at), fd, parts, count, at)
+WRAP_WRITE(ssize_t, pwritev64, fd, (int fd, const struct iovec *parts, int count, off64_t at), fd, parts, count, at)
+WRAP_WRITE(int, ftruncate, fd, (int fd, off_t size), fd, size)
+WRAP_WRITE(int, ftruncate64, fd, (int fd, off64_t size), fd, size)
+WRAP_WRITE(int, aio_write, request->aio_fildes, (struct aiocb * request), request)
+WRAP_WRITE(FILE *, fdopen, changes(flags_of(mode)) ? fd : -1, (int fd, const char *mode), fd, mode)
+WRAP_WRITE(void *, mmap, SHARED(fd), (void *start, size_t bytes, int protection, int flags, int fd, off_t at), start,
+           bytes, protection, flags, fd, at)
+WRAP_WRITE(void *, mmap64, SHARED(fd), (void *start, size_t bytes, int protection, int flags, int fd, off64_t at),
+           start, bytes, protection, flags, fd, at)
+
+WRAP_NAME(creat, AT_FDCWD, path, (const char *path, mode_t mode), path, mode)
+WRAP_NAME(creat64, AT_FDCWD, path, (const char *path, mode_t mode), path, mode)
+WRAP_NAME(truncate, AT_FDCWD, path, (const char *path, off_t size), path, size)
+WRAP_NAME(truncate64, AT_FDCWD, path, (const char *path, off64_t size), path, size)
+WRAP_NAME(remove, AT_FDCWD, path, (const char *path), path)
+WRAP_NAME(unlink, AT_FDCWD, path, (const char *path), path)
+WRAP_NAME(unlinkat, base, path, (int base, const char *path, int flags), base, path, flags)
+WRAP_NAMES(rename, AT_FDCWD, from, AT_FDCWD, to, (const char *from, const char *to), from, to)
+WRAP_NAMES(renameat, a, from, b, to, (int a, const char *from, int b, const char *to), a, from, b, to)
+WRAP_NAMES(renameat2, a, from, b, to, (int a, const char *from, int b, const char *to, unsigned flags), a, from, b, to,
+           flags)
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name, bugprone-reserved-identifier) */
