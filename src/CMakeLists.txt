@@ -177,7 +177,7 @@ cairn_scheduler_table(cairn_scheduler_submitter cairn_scheduler_submitters ${sys
 target_sources(cairn_command_cli PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/cairn_scheduler_submitters.c)
 set_source_files_properties(command/cli/check/trials.c PROPERTIES COMPILE_DEFINITIONS
                             CAIRN_FRONTS="${cairn_fronts_text}")
-set_source_files_properties(command/cli/snapshots/show_journal.c command/cli/rehearse/watch.c
+set_source_files_properties(command/cli/snapshots/show_journal.c command/cli/rehearse/watch.c command/cli/run/limits.c
                             PROPERTIES COMPILE_DEFINITIONS CAIRN_HAVE_TRANSPARENT=$<BOOL:${CAIRN_TRANSPARENT}>)
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
