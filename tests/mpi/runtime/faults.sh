@@ -38,7 +38,7 @@ fresh() {
 # launch COUNT SECONDS: in the background, and until it serves. Ended with over, killed with kill_all.
 launch() {
     rm -f "$hist/stop"
-    begin "$cairn" run --survive -n "$1" --interval off --dir "$dir" -- "${job:-$load}" "$hist" "$2"
+    begin "$cairn" run --named-state --survive -n "$1" --interval off --dir "$dir" -- "${job:-$load}" "$hist" "$2"
     until_true 40 kv put launched "$1" || fail "no service"
 }
 
