@@ -98,9 +98,15 @@ describe_deck() {
     cksum <"$work/hazard/deck" || echo gone
 } 2>/dev/null
 
+# A large input that is replaced before Cairn has read it too cannot be recognised when it is put back.
+has_digested_deck() {
+    grep -Eqs '^[0-9] r .* [0-9a-f]{32} .*hazard/deck #' "$dir"/transparent/*/input-notes/host-*
+}
+
 # edit_deck overwrite|replace|remove
 edit_deck() {
     local deck=$work/hazard/deck
+    [ "$hazard" != large ] || await "the digest of the deck" has_digested_deck
     cp -p "$deck" "$room/deck"
     case $1 in
     overwrite) echo 'value="the next case"' >"$deck" ;;
