@@ -58,7 +58,7 @@ what="a launcher in a rank"
 fresh
 readme_form='' run_transparent -n 2 -- sh -c 'mpi""run -n 1 true; touch continued'
 expect_code 2 "$what"
-expect_text "$err" 'job script.*--script' "$what"
+expect_text "$err" 'job script runs once.*without `run` and -n' "$what"
 [ ! -e "$work/continued" ] || fail "$what: the rank has continued"
 
 # refused WHAT PATTERN COMMAND
