@@ -7,6 +7,7 @@
 
 The program uses its resource before each of three gates, and logs the result. A file of
 $room/faults with the name of a verb makes that verb fail: it contains "error", "hang" or "crash".
+With "slow", the verb succeeds after five seconds.
 """
 import ctypes
 import fcntl
@@ -137,11 +138,14 @@ def ask(verb, pid):
         print(verb, file=open(f"{ROOM}/calls", "a"))
     if os.path.exists(f"{ROOM}/faults/{verb}"):
         fault = open(f"{ROOM}/faults/{verb}").read().strip()
+        if fault == "slow":
+            time.sleep(5)
         if fault == "hang":
             signal.pause()
         if fault == "crash":
             os.kill(int(pid), signal.SIGSEGV)
-        sys.exit(f"no {verb} today")
+        if fault != "slow":
+            sys.exit(f"no {verb} today")
     link = socket.socket(socket.AF_UNIX)
     link.connect(f"\0{ROOM}/{name}")
     link.send(verb.encode())

@@ -77,6 +77,8 @@ rehearse() {
 new_case "a rehearsal" && mend && : >"$room/calls"
 rehearse 0 'gives the same results'
 expect_text "$room/calls" '^restore$' "$what"
+new_case "a rehearsal whose restore is slow" && fault restore slow
+rehearse 0 'gives the same results'
 new_case "a rehearsal whose restore fails" && fault restore error
 rehearse 1 'differs from an undisturbed one'
 new_case "a rehearsal whose stop fails" && mend && fault checkpoint error

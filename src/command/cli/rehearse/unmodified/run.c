@@ -186,6 +186,15 @@ static bool save_and_end(runner *j, double limit, cairn_error *error)
     return false;
 }
 
+/* A restored program runs while its hook gives back what it took, and a stop would then find nothing
+ * to save. A request for a snapshot is answered only afterwards, whatever the answer is. */
+static void await_hook(const runner *j)
+{
+    char message[CAIRN_PATH_BYTES];
+
+    (void)request_snapshot(j, HUGE_VAL, message, sizeof message);
+}
+
 /* Returns whether the job runs again. A failure of the rehearsal's own sets `error`. */
 static bool kill_and_resume(runner *j, const char *const *argv, unsigned earlier, double limit, cairn_error *error)
 {
@@ -206,6 +215,9 @@ static bool kill_and_resume(runner *j, const char *const *argv, unsigned earlier
         return false;
     }
     await_computing(j, earlier + 1);
+    if (r->settings->run.run.hook != NULL && earlier + 1 < KILLS) {
+        await_hook(j);
+    }
     return true;
 }
 
