@@ -3,6 +3,7 @@
  *
  *   fake [--steps N] [--ms M] [--before ACTION] [--at STEP PROCESS ACTION] [--always] [--late]
  *   ACTION: exit:CODE  abort:CODE  signal:NUMBER  hang  quiet (ends without a last sign of life)  rules (prints dashes)
+ *           hang-aloud (says so first)
  * An action is taken in the first launch only, unless --always. A request to stop ends all with 85.
  */
 #include "foundation/os/host.h"
@@ -65,6 +66,10 @@ static void act(const char *action)
         for (;;) {
             (void)pause();
         }
+    } else if (strcmp(action, "hang-aloud") == 0) {
+        (void)puts("fake: hangs");
+        (void)fflush(stdout);
+        act("hang");
     } else if (strcmp(action, "quiet") == 0) {
         quiet = true;
     } else if (strcmp(action, "rules") == 0) {

@@ -222,7 +222,8 @@ expect_text "$err" 'CAIRN_CLOCK' "a wrong CAIRN_CLOCK"
 
 echo "- a stop that takes too long"
 fresh
-begin "$cairn" run --dir "$dir" -n 2 --grace 0.5 -- "$fake" --at 5 1 hang
+begin "$cairn" run --dir "$dir" -n 2 --grace 0.5 -- "$fake" --at 5 1 hang-aloud
+await_text "$out" 'fake: hangs'
 until_true 10 rank_shows "$dir" 1 'step 4 ' || fail "fake does not run"
 kill -TERM "$pid"
 finish
