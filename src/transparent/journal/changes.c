@@ -16,6 +16,7 @@
 #include "foundation/os/detour.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/input_files/places.h"
 #include "transparent/journal/copies.h"
 #include "transparent/journal/doubts.h"
 #include "transparent/journal/intercept/memory.h"
@@ -213,17 +214,6 @@ static bool is_stand_in(const char *path)
     return cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28;
 }
 
-/* Whether the path lies in a session directory of Open MPI. */
-static bool is_in_session(const char *path)
-{
-    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
-        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Whether the path belongs to Cairn itself, or the owner has exempted it. */
 static bool is_exempt(const cairn_journal *journal, const char *path)
 {
@@ -247,7 +237,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_location *location)
     if (path == NULL) {
         return S_ISREG(location->state.mode) && location->state.links > 0;
     }
-    if (is_in_session(path) || path[1] == '\0' || is_exempt(journal, path)) {
+    if (cairn_place_is_in_session(path) || path[1] == '\0' || is_exempt(journal, path)) {
         return false;
     }
     if (is_stand_in(path) && location->state.links == 1) {

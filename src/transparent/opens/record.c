@@ -42,6 +42,13 @@ typedef struct names {
 
 /* ---------------------------------------------------------------- which files count */
 
+/* The launcher makes these files for the ranks, in a temporary directory that may be the working one. */
+static bool is_of_launcher(const char *path)
+{
+    return cairn_place_is_in_session(path) || strstr(path, "/cairn-mpi-") != NULL ||
+           strstr(path, "/prterun.") != NULL || strstr(path, "/prted.") != NULL;
+}
+
 static bool is_of_user(const char *path)
 {
     if (cairn_path_is_within(path, run_dir) && !cairn_path_is_within(workdir, run_dir)) {
@@ -52,7 +59,7 @@ static bool is_of_user(const char *path)
         return false;
     }
     return !cairn_place_is_system(workdir, path) && !cairn_place_is_temporary(workdir, path) &&
-           !cairn_place_is_cache(workdir, path);
+           !cairn_place_is_cache(workdir, path) && !is_of_launcher(path);
 }
 
 static bool make_absolute(char absolute[static CAIRN_PATH_BYTES], int base, const char *path)

@@ -51,7 +51,7 @@ expect_sum() {
     expect_text "$out" "^sum $1\$" "$what"
 }
 
-start "files that no launch reads again, that are its own, or that are only saved again"
+TMPDIR=$work start "files that no launch reads again, that are the job's or MPI's, or that are only saved again"
 rm late-1
 echo 2000 >late-2
 touch first deck

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 
+#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -110,4 +111,27 @@ const char *cairn_place_source_of(const char *path, char source[static CAIRN_PAT
     (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(CAIRN_PYTHON_CACHE)), path,
                             (int)strcspn(base, "."), base);
     return source;
+}
+
+/* Open MPI calls its session directory ompi.HOST.UID. */
+bool cairn_place_names_session(const char *name, size_t length)
+{
+    char end[16];
+
+    if (length <= strlen("ompi.") || !cairn_starts_with(name, "ompi.")) {
+        return false;
+    }
+    const size_t bytes = (size_t)snprintf(end, sizeof end, ".%u", (unsigned)geteuid());
+
+    return bytes < length && memcmp(name + length - bytes, end, bytes) == 0;
+}
+
+bool cairn_place_is_in_session(const char *path)
+{
+    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
+        if (cairn_place_names_session(at + 1, strcspn(at + 1, "/"))) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -18,6 +18,10 @@ bool cairn_place_is_cache(const char *workdir, const char *path);
 bool cairn_place_is_package(const char *path);
 /* Whether it is in /tmp, /var/tmp or /dev/shm. */
 bool cairn_place_is_temporary(const char *workdir, const char *path);
+/* Whether it is in Open MPI's session directory, in which nothing is an input or rolls back. */
+bool cairn_place_is_in_session(const char *path);
+/* Whether this part of a path is the name of that directory. */
+bool cairn_place_names_session(const char *name, size_t length);
 /* Python does not open a module whose compiled form is up to date. This returns the module
  * for such a form, and otherwise `path`. */
 const char *cairn_place_source_of(const char *path, char source[static CAIRN_PATH_BYTES]);

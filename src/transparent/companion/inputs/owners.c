@@ -11,17 +11,6 @@
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/companion/inputs/parts.h"
-#include "transparent/journal/store/disk.h"
-
-static bool is_in_mpi_session(const char *path)
-{
-    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
-        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
-            return true;
-        }
-    }
-    return false;
-}
 
 bool inputs_locate(const cairn_inputs *inputs, const char *path, char paths[2][CAIRN_PATH_BYTES],
                    cairn_input_note *note)
@@ -38,7 +27,7 @@ bool inputs_locate(const cairn_inputs *inputs, const char *path, char paths[2][C
     if (!cairn_input_locate(&inputs->notes, path, paths, note)) {
         return false;
     }
-    if (cairn_path_is_within(real, inputs->tools) || is_in_mpi_session(real)) {
+    if (cairn_path_is_within(real, inputs->tools) || cairn_place_is_in_session(real)) {
         return false;
     }
     return !cairn_place_is_system(workdir, real) && !cairn_place_is_of_tool(workdir, real);
@@ -56,7 +45,7 @@ bool inputs_is_of_user(const cairn_inputs *inputs, const char *path)
         return false;
     }
     return !cairn_input_is_in_dir(&inputs->notes, path) && !cairn_path_is_within(path, inputs->tools) &&
-           !is_in_mpi_session(path);
+           !cairn_place_is_in_session(path);
 }
 
 bool inputs_is_temporary(const cairn_inputs *inputs, const char *path)

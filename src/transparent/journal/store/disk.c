@@ -99,19 +99,6 @@ static uint32_t type_of(const char *directory)
     return type;
 }
 
-/* Open MPI calls its session directory ompi.HOST.UID. */
-bool jn_is_session(const char *name, size_t length)
-{
-    char end[16];
-
-    if (length <= strlen("ompi.") || !cairn_starts_with(name, "ompi.")) {
-        return false;
-    }
-    const size_t bytes = (size_t)snprintf(end, sizeof end, ".%u", (unsigned)geteuid());
-
-    return bytes < length && memcmp(name + length - bytes, end, bytes) == 0;
-}
-
 static uint64_t digest(const void *data, size_t bytes)
 {
     return cairn_digest_of(data, bytes).low;

@@ -122,7 +122,4 @@ bool jn_is_litter(const cairn_dir *dir);
 /* If a directory holds nothing but litter, removes that which no process uses. */
 void jn_remove_litter(const char *directory);
 
-/* Whether the name is that of Open MPI's session directory, in which nothing rolls back. */
-bool jn_is_session(const char *name, size_t length);
-
 #endif

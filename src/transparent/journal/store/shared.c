@@ -17,6 +17,7 @@
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/input_files/places.h"
 #include "transparent/journal/store/disk.h"
 
 #include <errno.h>
@@ -117,7 +118,7 @@ bool jn_is_litter(const cairn_dir *dir)
 {
     struct stat about;
 
-    return jn_is_session(dir->name, strlen(dir->name)) ||
+    return cairn_place_names_session(dir->name, strlen(dir->name)) ||
            (fstatat(dir->fd, dir->name, &about, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(about.st_mode));
 }
 
@@ -132,8 +133,9 @@ void jn_remove_litter(const char *directory)
     }
     CAIRN_DIR_EACH(entry, directory) {
         (void)cairn_path_join(path, directory, entry.name);
-        const bool is_unused =
-            jn_is_session(entry.name, strlen(entry.name)) ? !is_live_session(path) : cairn_link_is_stale_socket(path);
+        const bool is_unused = cairn_place_names_session(entry.name, strlen(entry.name))
+                                   ? !is_live_session(path)
+                                   : cairn_link_is_stale_socket(path);
 
         if (is_unused) {
             (void)cairn_remove_tree(path, NULL);
