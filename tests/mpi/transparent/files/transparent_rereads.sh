@@ -393,6 +393,7 @@ begin_case "one that was read before the snapshot may change; --force holds for 
 make_large "$work/early" && make_large "$work/late"
 begin_transparent -n 2 --interval off -- "$job" 1
 pass_snapshot
+await_digest late
 overwrite "$work/early" new && overwrite "$work/late" new
 kill_program 1
 expect_refusal late
