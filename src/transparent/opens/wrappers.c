@@ -26,9 +26,9 @@ static _Atomic bool is_undecided[DESCRIPTORS];
 /* Another library's constructor may call a wrapper first, so each finds its function when it is called. */
 #define NEXT(name)                                                                                                     \
     __extension__({                                                                                                    \
-        static _Atomic(typeof(&name)) next;                                                                            \
+        static _Atomic(typeof(&(name))) next;                                                                          \
         if (next == NULL) {                                                                                            \
-            next = (typeof(&name))dlsym(RTLD_NEXT, #name);                                                             \
+            next = (typeof(&(name)))dlsym(RTLD_NEXT, #name);                                                           \
         }                                                                                                              \
         next;                                                                                                          \
     })
@@ -141,7 +141,7 @@ static void before_write(int fd)
 #define WRAP_NAME(name, base, a, ...) WRAP_NAMES(name, base, a, base, a, __VA_ARGS__)
 #define SHARED(fd)                    ((protection & PROT_WRITE) != 0 && (flags & MAP_SHARED) != 0 ? (fd) : -1)
 
-/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name, bugprone-reserved-identifier) */
+/* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name, readability-identifier-naming) */
 WRAP_OPENS(open, openat, __open_2, __openat_2)
 WRAP_OPENS(open64, openat64, __open64_2, __openat64_2)
 WRAP_STREAM(fopen, (const char *path, const char *mode), path, mode)
@@ -175,4 +175,4 @@ WRAP_NAMES(rename, AT_FDCWD, from, AT_FDCWD, to, (const char *from, const char *
 WRAP_NAMES(renameat, a, from, b, to, (int a, const char *from, int b, const char *to), a, from, b, to)
 WRAP_NAMES(renameat2, a, from, b, to, (int a, const char *from, int b, const char *to, unsigned flags), a, from, b, to,
            flags)
-/* NOLINTEND(readability-inconsistent-declaration-parameter-name, bugprone-reserved-identifier) */
+/* NOLINTEND(readability-inconsistent-declaration-parameter-name, readability-identifier-naming) */
