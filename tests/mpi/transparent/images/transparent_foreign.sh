@@ -86,12 +86,23 @@ survives_stop() {
     survives 1
 }
 
+# hpcc writes only between its benchmarks, so a kill seldom finds a change to undo.
+survives_without_undo() {
+    local ways=("${ways[@]}")
+    without_undo
+    survives "$kills"
+}
+
 for subject in "${subjects[@]}"; do
     "set_up_$subject" || continue
     under_mpirun
     undisturbed
     same_results mpirun undisturbed
-    survives "$kills"
+    if [ "$subject" = hpcc ]; then
+        survives_without_undo
+    else
+        survives "$kills"
+    fi
     [ "$subject" != python ] || survives_stop
 done
 [ ${#kills_by_way[@]} -gt 0 ] || [ "$failures" -gt 0 ] || skip "none of the programs is installed"
