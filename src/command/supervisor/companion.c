@@ -99,9 +99,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     if (found.uses_cairn && options->kind.is_step) {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s is linked with Cairn, and saves its own state, so it cannot be a step of a saved script. "
-                          "Run the script without Cairn, and start this program in it by `cairn run` or cairn_batch",
-                          name);
+                          "%s is linked with Cairn, and so is saved only by `cairn run` or cairn_batch", name);
     }
     if (found.uses_cairn) {
         return cairn_fail(error, CAIRN_E_INVALID,

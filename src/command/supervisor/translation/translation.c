@@ -347,7 +347,8 @@ static cairn_status check_programs(cairn_translation *t, const cairn_run_options
             own.job = (const char *const *)words.items;
             status = words.has_failed ? CAIRN_OK : cairn_companion_choose(&program, &own, &console, error);
         }
-        if (t->may_be_native && status != CAIRN_OK && !program.found.uses_cairn) { /* its MPI has no front */
+        /* Its MPI has no front, or it names its state. A whole run of the latter is better started anew. */
+        if (t->may_be_native && status != CAIRN_OK && (!program.found.uses_cairn || t->caller.step != 0)) {
             (void)snprintf(t->native, sizeof t->native, "%.*s", (int)strcspn(error->text, ":"), error->text);
         } else if (t->may_be_native) {
             translation_judge_task(t, task, &program.found);
