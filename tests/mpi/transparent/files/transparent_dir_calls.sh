@@ -12,11 +12,13 @@ limit=150 run env CAIRN_FILES=host CAIRN_BUILD="$build" "$top/tests/snapshot_cal
 [ "$code" -eq 0 ] || give_up "the job"
 
 # expect_at_most PHASE CALLS SYNCS: for most ranks. The first three keep the consensus log, and any
-# one copies the libraries. A rank also examines run.json when it writes a heartbeat.
+# one copies the libraries. A rank also examines run.json when it writes a heartbeat. The writes
+# of its part count as one, since their number depends on where the part lies in the shared file.
 expect_at_most() {
     show=$room/job/$1
     awk -v phase="$1" -v calls="$2" -v syncs="$3" -v ranks="$ranks" '
         $2 == "statx" && $3 == "./run.json" { next }
+        $2 ~ /^(pwrite|sync_file_range)$/ && $3 ~ /^[.]\/snapshots\// { made[$4] += !has_written[$4]++; next }
         { made[$4] += $1 }
         $2 ~ /^(fsync|fdatasync|syncfs)$/ { synced[$4] += $1 }
         $2 == "readdir" { listed[$4] += $1 }
