@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/ending.h"
 
 #include <ctype.h>
 #include <fcntl.h>
@@ -43,7 +44,8 @@ static bool read_warnings(job_rehearsal *r, version which)
         const char *const warning = cairn_starts_with(line, "cairn: ") ? strstr(line, "warning: ") : NULL;
 
         has_hook_failed = has_hook_failed || (warning != NULL && strstr(warning, "`restore` has failed") != NULL);
-        if (warning != NULL && strstr(warning, "cannot be saved") != NULL) {
+        if (warning != NULL && strstr(warning, "cannot be saved") != NULL &&
+            strstr(warning, CAIRN_OBSTACLE_HOOK) == NULL) {
             const char *const text = warning + strlen("warning: ");
             const char *const end = strstr(text, ". ");
 
