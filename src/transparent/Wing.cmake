@@ -90,7 +90,7 @@ add_library(cairn_opens MODULE transparent/opens/wrappers.c transparent/opens/re
             foundation/rundir/input_files/places.c foundation/os/path.c foundation/base/fail.c foundation/base/status.c)
 cairn_without_sanitizers(cairn_opens)
 target_include_directories(cairn_opens SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
-target_link_options(cairn_opens PRIVATE LINKER:-z,defs)
+target_link_options(cairn_opens PRIVATE LINKER:-z,defs LINKER:-z,now) # binding a symbol needs a large stack
 target_link_libraries(cairn_opens PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_opens cairn-opens)
 

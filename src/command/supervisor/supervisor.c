@@ -502,6 +502,9 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
         }
     }
     cairn_launch_close(launch);
+    if (s->program.notes_opens && evidence->ranks.published.history.latest.view > 0) {
+        cairn_opened_review_spares(&s->run);
+    }
     s->run.newest_snapshot = evidence->ranks.newest_snapshot;
     s->run.has_started = s->run.has_started || !evidence->report.start_failed;
     return cairn_conclude_launch(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));

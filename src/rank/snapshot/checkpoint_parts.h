@@ -312,6 +312,7 @@ typedef struct checkpoint {
     const char *postponed;    /* why a due snapshot waits, as the debug log has it; or NULL */
     bool retry_due;           /* ... and the last one is to be repeated, on level.wanted */
     char why_unsaved[160];    /* a rank has refused the last snapshot; "": none has */
+    bool is_set_up;           /* the first step is over, in which a program may still read its tables */
     bool stop_requested;      /* SIGUSR2 */
     double stop_requested_at; /* what is recorded later is the last snapshot */
     double stop_heard_at;     /* this process learned that a last snapshot is under way; 0: it has not */
@@ -416,7 +417,7 @@ void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step
 /* What `save` says now, in memory of its own. The status is that of `save`. */
 cairn_status cairn_region_save(const cairn_region *r, cairn_state *s);
 /* Tells the library that notes the files of named state, if it is loaded, after which cut the rank is. */
-void cairn_tell_opens(uint64_t attempt);
+void cairn_tell_opens(cairn_process *p, uint64_t attempt);
 /* The state of this process and of its in-channels, into a new cut. */
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step);
 /* A copy of the state alone, of no attempt. NULL: no memory. */

@@ -175,10 +175,11 @@ cut *cairn_record_aside(cairn_process *p, uint64_t step)
     return c;
 }
 
-void cairn_tell_opens(uint64_t attempt)
+void cairn_tell_opens(cairn_process *p, uint64_t attempt)
 {
     void (*tell)(uint64_t) = NULL;
 
+    p->checkpoint->is_set_up = true;
     *(void **)&tell = dlsym(RTLD_DEFAULT, CAIRN_OPENS_CUT);
     if (tell != NULL) {
         tell(attempt);
@@ -192,7 +193,9 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     cut *c = cairn_cut_new(p, own->index.count + (own->files != NULL));
 
     own->cut = c;
-    cairn_tell_opens(attempt);
+    if (own->is_set_up) {
+        cairn_tell_opens(p, attempt);
+    }
     if (c != NULL) {
         cairn_record_head(p, c, attempt, step);
     }

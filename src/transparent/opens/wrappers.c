@@ -4,9 +4,9 @@
  * A change is noted before its call, since the rank may be killed right after it. A new file has no real
  * name until then, so that is noted afterwards too.
  *
- * Fortran opens its inputs for writing as well. So an open with O_RDWR is a read, and the descriptor is
- * *undecided* until the program first writes to it. A mark that outlasts its file does no harm, since it
- * only has another write noted. */
+ * Fortran opens its inputs for writing as well. So an open with O_RDWR is a read unless the file is empty,
+ * and the descriptor is *undecided* until the program first writes to it. A mark that outlasts its file
+ * does no harm, since it only has another write noted. */
 #include "transparent/opens/record.h"
 
 #include <aio.h>
@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
@@ -43,27 +44,26 @@ static bool changes(int flags)
 
 static void before_open(int base, const char *path, int flags)
 {
-    if (path == NULL || (flags & (O_PATH | O_DIRECTORY)) != 0) {
-        return;
-    }
     if (changes(flags)) {
-        cairn_opens_note_change(base, path);
-    } else {
-        cairn_opens_note_read(base, path);
+        cairn_opens_note_change(base, path, CAIRN_OPENS_CONTENTS);
     }
 }
 
 static int after_open(int base, const char *path, int flags, int fd)
 {
-    const bool may_write = (flags & O_ACCMODE) == O_RDWR;
-
-    if (fd < 0) {
+    if (fd < 0 || (flags & (O_PATH | O_DIRECTORY)) != 0) {
         return fd;
     }
-    if (changes(flags) || (may_write && fd >= DESCRIPTORS)) {
-        cairn_opens_note_change(base, path);
-    } else if (may_write) {
+    if (changes(flags)) {
+        cairn_opens_note_change(base, path, CAIRN_OPENS_CONTENTS);
+        return fd;
+    }
+    const bool has_bytes = cairn_opens_note_read(base, path, fd);
+
+    if ((flags & O_ACCMODE) == O_RDWR && has_bytes && fd < DESCRIPTORS) {
         is_undecided[fd] = true;
+    } else if ((flags & O_ACCMODE) == O_RDWR) {
+        cairn_opens_note_change(base, path, CAIRN_OPENS_CONTENTS);
     }
     return fd;
 }
@@ -116,7 +116,7 @@ static void before_write(int fd)
 {
     if (fd >= 0 && fd < DESCRIPTORS && is_undecided[fd]) {
         is_undecided[fd] = false;
-        cairn_opens_note_change(fd, NULL);
+        cairn_opens_note_write(fd);
     }
 }
 
@@ -127,19 +127,33 @@ static void before_write(int fd)
         return NEXT(name)(__VA_ARGS__);                                                                                \
     }
 
-/* For a call that changes the file `a`, and leaves one under the name `b`. */
-#define WRAP_NAMES(name, base_of_a, a, base_of_b, b, parameters, ...)                                                  \
+#define WRAP_NAME(name, base, reach, parameters, ...)                                                                  \
     WRAPPER int name parameters                                                                                        \
     {                                                                                                                  \
-        cairn_opens_note_change(base_of_a, a);                                                                         \
-        cairn_opens_note_change(base_of_b, b);                                                                         \
+        cairn_opens_note_change(base, path, reach);                                                                    \
         const int result = NEXT(name)(__VA_ARGS__);                                                                    \
                                                                                                                        \
-        cairn_opens_note_change(base_of_b, b);                                                                         \
+        if (result >= 0) {                                                                                             \
+            cairn_opens_note_change(base, path, reach);                                                                \
+        }                                                                                                              \
         return result;                                                                                                 \
     }
-#define WRAP_NAME(name, base, a, ...) WRAP_NAMES(name, base, a, base, a, __VA_ARGS__)
-#define SHARED(fd)                    ((protection & PROT_WRITE) != 0 && (flags & MAP_SHARED) != 0 ? (fd) : -1)
+
+/* `mv FILE DIRECTORY` first tries to replace that directory, so one counts only after the call. */
+#define WRAP_RENAME(name, base_of_from, base_of_to, parameters, ...)                                                   \
+    WRAPPER int name parameters                                                                                        \
+    {                                                                                                                  \
+        cairn_opens_note_change(base_of_from, from, CAIRN_OPENS_TREE);                                                 \
+        cairn_opens_note_change(base_of_to, to, CAIRN_OPENS_NAME);                                                     \
+        const int result = NEXT(name)(__VA_ARGS__);                                                                    \
+                                                                                                                       \
+        if (result == 0) {                                                                                             \
+            cairn_opens_note_change(base_of_to, to, CAIRN_OPENS_TREE);                                                 \
+        }                                                                                                              \
+        return result;                                                                                                 \
+    }
+
+#define SHARED(fd) ((protection & PROT_WRITE) != 0 && (flags & MAP_SHARED) != 0 ? (fd) : -1)
 
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name, readability-identifier-naming) */
 WRAP_OPENS(open, openat, __open_2, __openat_2)
@@ -164,15 +178,20 @@ WRAP_WRITE(void *, mmap, SHARED(fd), (void *start, size_t bytes, int protection,
 WRAP_WRITE(void *, mmap64, SHARED(fd), (void *start, size_t bytes, int protection, int flags, int fd, off64_t at),
            start, bytes, protection, flags, fd, at)
 
-WRAP_NAME(creat, AT_FDCWD, path, (const char *path, mode_t mode), path, mode)
-WRAP_NAME(creat64, AT_FDCWD, path, (const char *path, mode_t mode), path, mode)
-WRAP_NAME(truncate, AT_FDCWD, path, (const char *path, off_t size), path, size)
-WRAP_NAME(truncate64, AT_FDCWD, path, (const char *path, off64_t size), path, size)
-WRAP_NAME(remove, AT_FDCWD, path, (const char *path), path)
-WRAP_NAME(unlink, AT_FDCWD, path, (const char *path), path)
-WRAP_NAME(unlinkat, base, path, (int base, const char *path, int flags), base, path, flags)
-WRAP_NAMES(rename, AT_FDCWD, from, AT_FDCWD, to, (const char *from, const char *to), from, to)
-WRAP_NAMES(renameat, a, from, b, to, (int a, const char *from, int b, const char *to), a, from, b, to)
-WRAP_NAMES(renameat2, a, from, b, to, (int a, const char *from, int b, const char *to, unsigned flags), a, from, b, to,
-           flags)
+WRAP_NAME(creat, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, mode_t mode), path, mode)
+WRAP_NAME(truncate, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, off_t size), path, size)
+WRAP_NAME(creat64, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, mode_t mode), path, mode)
+WRAP_NAME(truncate64, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, off64_t size), path, size)
+WRAP_NAME(mkstemp, AT_FDCWD, CAIRN_OPENS_NAME, (char *path), path)
+WRAP_NAME(mkostemp, AT_FDCWD, CAIRN_OPENS_NAME, (char *path, int flags), path, flags)
+WRAP_NAME(mkstemps, AT_FDCWD, CAIRN_OPENS_NAME, (char *path, int suffix), path, suffix)
+WRAP_NAME(mkstemp64, AT_FDCWD, CAIRN_OPENS_NAME, (char *path), path)
+WRAP_NAME(mkostemp64, AT_FDCWD, CAIRN_OPENS_NAME, (char *path, int flags), path, flags)
+WRAP_NAME(mkstemps64, AT_FDCWD, CAIRN_OPENS_NAME, (char *path, int suffix), path, suffix)
+WRAP_NAME(remove, AT_FDCWD, CAIRN_OPENS_NAME, (const char *path), path)
+WRAP_NAME(unlink, AT_FDCWD, CAIRN_OPENS_NAME, (const char *path), path)
+WRAP_NAME(unlinkat, base, CAIRN_OPENS_NAME, (int base, const char *path, int flags), base, path, flags)
+WRAP_RENAME(rename, AT_FDCWD, AT_FDCWD, (const char *from, const char *to), from, to)
+WRAP_RENAME(renameat, a, b, (int a, const char *from, int b, const char *to), a, from, b, to)
+WRAP_RENAME(renameat2, a, b, (int a, const char *from, int b, const char *to, unsigned flags), a, from, b, to, flags)
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name, readability-identifier-naming) */

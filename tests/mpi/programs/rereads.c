@@ -1,13 +1,19 @@
 /* rereads GATES: a program with named state, whose result depends on the files that it reads.
  *
- * Its setup reads `case` as C does, and opens `deck` and `result` for writing too, as Fortran does. It also
- * reads `count`, which it then replaces. The last rank reads `late-N` when the file GATES/N appears, for
- * N = 1 and 2, and then creates GATES/read-N. GATES/3 ends the loop. */
+ * Its setup reads `case` as C does, and opens `deck` and `result` for writing too, as Fortran does. It
+ * reads `count` and replaces it, and checks that a lock on that survives a second open by a thread with
+ * a small stack. Its first step reads `table`.
+ *
+ * In a later step the last rank reads `late-N` when the file GATES/N appears, for N = 1 and 2, and then
+ * creates GATES/read-N. GATES/3 ends the loop. */
 #include <cairn/cairn.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void require(bool holds, const char *what)
@@ -42,6 +48,44 @@ static const char *path_of(const char *directory, const char *name, uint64_t num
     return path;
 }
 
+/* Returns whether the loop is to end. */
+static bool follow_gates(const char *gates, uint64_t late[2])
+{
+    if (access(path_of(gates, "", late[0] + 1), F_OK) != 0) {
+        return false;
+    }
+    if (late[0] == 2) {
+        return true;
+    }
+    late[1] += read_number(path_of(".", "late-", ++late[0]));
+    write_number(path_of(gates, "read-", late[0]), 0);
+    return false;
+}
+
+static void *open_count(void *unused)
+{
+    require(open("../work/count", O_RDONLY | O_CLOEXEC) >= 0, "a second open");
+    return unused;
+}
+
+static void keep_lock(void)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    const int fd = open("count", O_RDWR | O_CLOEXEC);
+    pthread_attr_t small;
+    pthread_t thread;
+    int status = -1;
+
+    require(fcntl(fd, F_SETLK, &lock) == 0, "the lock");
+    require(pthread_attr_init(&small) == 0 && pthread_attr_setstacksize(&small, (size_t)PTHREAD_STACK_MIN) == 0,
+            "stack");
+    require(pthread_create(&thread, &small, open_count, NULL) == 0 && pthread_join(thread, NULL) == 0, "the thread");
+    if (fork() == 0) {
+        _exit(fcntl(fd, F_SETLK, &lock) == 0);
+    }
+    require(wait(&status) > 0 && status == 0, "the lock was released");
+}
+
 int main(int argc, char **argv)
 {
     cairn_process *process = NULL;
@@ -58,21 +102,32 @@ int main(int argc, char **argv)
     if (is_last) {
         write_number("count.new", read_number("count") + 1);
         require(rename("count.new", "count") == 0, "count");
+        keep_lock();
     }
     require(cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &step, NULL) == CAIRN_OK, "step");
     require(cairn_protect_array(process, "late", CAIRN_U64, 1, &(uint64_t){2}, late, NULL) == CAIRN_OK, "late");
     require(cairn_restore(process, NULL) == CAIRN_OK, "restore");
-    for (uint64_t is_over = 0; !is_over; step++) {
-        if (cairn_safepoint(process, step) != CAIRN_OK) {
-            return cairn_finalize(process) == CAIRN_OK ? CAIRN_EXIT_STOPPED : 3;
+    for (uint64_t is_over = 0, passed = 0; !is_over; passed++) {
+        cairn_status status = cairn_safepoint(process, step);
+
+        if (passed == 0) {
+            (void)read_number("table");
         }
-        is_over = is_last && late[0] == 2 && access(path_of(argv[1], "", 3), F_OK) == 0;
-        if (is_last && late[0] < 2 && access(path_of(argv[1], "", late[0] + 1), F_OK) == 0) {
-            late[1] += read_number(path_of(".", "late-", ++late[0]));
-            write_number(path_of(argv[1], "read-", late[0]), 0);
+        if (status == CAIRN_OK && is_last && passed > 0) {
+            is_over = follow_gates(argv[1], late);
+            require(pwrite(result, &step, sizeof step, 0) == sizeof step, "result");
         }
-        require(!is_last || pwrite(result, &step, sizeof step, 0) == sizeof step, "result");
-        require(cairn_allreduce(process, &is_over, &is_over, 1, CAIRN_U64, CAIRN_MAX) == CAIRN_OK, "allreduce");
+        if (status == CAIRN_OK) {
+            status = cairn_allreduce(process, &is_over, &is_over, 1, CAIRN_U64, CAIRN_MAX);
+            step++;
+        }
+        if (status == CAIRN_E_ROLLBACK) {
+            is_over = 0;
+            status = cairn_recover(process, NULL);
+        }
+        if (status != CAIRN_OK) {
+            return status == CAIRN_E_STOPPED && cairn_finalize(process) == CAIRN_OK ? CAIRN_EXIT_STOPPED : 3;
+        }
         (void)usleep(5000);
     }
     if (is_last) {

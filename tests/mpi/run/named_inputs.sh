@@ -5,9 +5,11 @@ plain_environment=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
 [ -e "${cairn%/bin/*}/libexec/cairn/libcairn-opens.so" ] || skip "this Cairn has no transparent runs"
-work=$room/work gates=$room/gates dir=$room/dir
+export gates=$room/gates
+work=$room/work dir=$room/dir
 
-# start WHAT [OPTION...]: a run with a snapshot, which has read late-1 before it.
+# start WHAT [OPTION...]: a run with a snapshot, which has read late-1 before it. $wrapper has lines
+# that each rank runs before the program.
 start() {
     what=$1
     echo "- $what"
@@ -15,7 +17,9 @@ start() {
     echo 1 >first && echo 2 >second && ln -s first case
     echo 10 >deck && echo 100 >late-1 && echo 1000 >late-2 && echo 0 >count && echo 'an earlier result' >result
     cp "$tools/program_rereads" solver
-    begin "$cairn" run -n 2 --dir "$dir" --interval off "${@:2}" -- ./solver "$gates"
+    echo 0 >table
+    begin "$cairn" run -n 2 --dir "$dir" --interval off "${@:2}" -- \
+        ${wrapper:+bash -c "$wrapper"$'\n''exec "$@"' wrapper} ./solver "$gates"
     read_late 1
     ask_for_snapshot "$dir"
 }
@@ -28,6 +32,10 @@ read_late() {
 
 has_pid() {
     [ -n "$(pid_of "$1")" ]
+}
+
+is_computing_again() {
+    has_lines "$dir/log/events.jsonl" '"event":"computing"' 2
 }
 
 kill_rank() {
@@ -57,6 +65,38 @@ echo 2000 >late-2
 touch first deck
 kill_rank
 expect_sum 2111
+
+# shellcheck disable=SC2016 # for the wrapper
+wrapper='[ "$OMPI_COMM_WORLD_RANK$PMI_RANK" != 0 ] || { ln -sf deck fort.10 && cat fort.10 "$gates/../err" >/dev/null
+    : >made && mv made ../work/ 2>/dev/null; ln -sf deck fort.10; }' \
+    start "a wrapper remakes a link, moves a file into the directory, and reads the job's log"
+kill_rank
+await_text "$err" 'restarted from snapshot'
+await "the relaunch" is_computing_again
+echo 20 >deck
+kill_rank
+expect_refusal deck
+
+start "a table that the first step reads"
+echo 5 >table
+kill_rank
+expect_refusal table
+
+start "a spare reads another case" --spares 1
+echo 3 >first
+kill_rank
+await_text "$err" 'recovered in place'
+touch "$gates"/{2,3}
+finish
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: a spare has read the input file case' "$what"
+
+start "a record was lost"
+stop_run "$dir"
+mv "$dir"/transparent/*/opens/.whole "$(echo "$dir"/transparent/*/opens)/.lost"
+run "$cairn" resume "$dir"
+expect_code 66 "$what"
+expect_text "$err" 'unknown whether they have changed' "$what"
 
 start "a link is switched, and then put back" --undo-files
 ln -sf second case

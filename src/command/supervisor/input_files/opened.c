@@ -7,19 +7,27 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/opens.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#define CHANGED "has changed"
+#define MISSING "cannot be found or read"
 
 typedef struct reading {
     const cairn_run *run;
     bool is_unasked;       /* nobody has typed a command for this launch */
-    cairn_input_list rows; /* in the terms of the manifest */
+    bool is_here;          /* the file that is being read is this host's */
+    cairn_input_list rows; /* `way` is the record's kind, and `host` is 0 for this one */
 } reading;
 
 /* ---------------------------------------------------------------- the records */
@@ -65,9 +73,13 @@ static bool add_record(reading *r, const char *begin, const char *end)
                add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = real});
     }
     const cairn_file_facts facts = {.size = record.size, .modified_ns = record.modified_ns, .digest = record.digest};
+    const cairn_input_note row = {.kind = CAIRN_NOTED_READ,
+                                  .facts = facts,
+                                  .name = given,
+                                  .target = real,
+                                  .origin = {.host = !r->is_here, .way = record.kind}};
 
-    return !is_repeated(r, &record) ||
-           add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_READ, .facts = facts, .name = given, .target = real});
+    return !is_repeated(r, &record) || add_row(r, row);
 }
 
 static cairn_status add_file(reading *r, const char *path, cairn_error *error)
@@ -94,9 +106,11 @@ static cairn_status add_file(reading *r, const char *path, cairn_error *error)
 static cairn_status read_records(reading *r, const char *directory, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
     cairn_status status = CAIRN_OK;
 
     CAIRN_DIR_EACH(entry, directory) {
+        r->is_here = strcmp(entry.name, cairn_host_name(host)) == 0;
         if (status == CAIRN_OK) {
             status = add_file(r, cairn_path_join(path, directory, entry.name), error);
         }
@@ -109,26 +123,56 @@ static cairn_status read_records(reading *r, const char *directory, cairn_error 
 
 /* ---------------------------------------------------------------- the comparison */
 
+static bool is_log(const char *path)
+{
+    struct stat file;
+    struct stat stream;
+
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fstat(fd, &stream) == 0 && stat(path, &file) == 0 && file.st_dev == stream.st_dev &&
+            file.st_ino == stream.st_ino) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* With `--dir .` the ranks note Cairn's files too. */
-static bool is_own(const reading *r, const cairn_input_note *row)
+static bool is_own(const reading *r, const char *real)
 {
     char dir[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
-    if (cairn_manifest_is_written(&r->rows, row->name) || cairn_manifest_is_written(&r->rows, row->target)) {
+    if (cairn_manifest_is_written(&r->rows, real) || is_log(real)) {
         return true;
     }
-    return realpath(r->run->options->dir, dir) != NULL && cairn_path_absolute(path, row->target, NULL) == CAIRN_OK &&
+    return realpath(r->run->options->dir, dir) != NULL && cairn_path_absolute(path, real, NULL) == CAIRN_OK &&
            cairn_rundir_owns(dir, path);
 }
 
-/* A file outside the working directory may be on a disk that only the ranks' hosts have. */
-static bool differs(const cairn_input_note *row, cairn_present_file *file)
+/* Returns what has happened to the file of a row, or NULL. The job may make the given name anew, as a link.
+ * An absolute name may have moved with the working directory. And a file outside that may be on a disk that
+ * only another host has. So both names are compared, and one of them may be missing. */
+static const char *find_change(const reading *r, const cairn_input_note *row, cairn_present_file *given)
 {
-    if (file->failure != 0) {
-        return row->name[0] != '/';
+    const bool is_given_kept = !cairn_manifest_is_written(&r->rows, row->name);
+    const bool has_given = is_given_kept && given->failure == 0;
+
+    if (has_given && cairn_file_compare(&row->facts, given) != CAIRN_FILE_SAME) {
+        return CHANGED;
     }
-    return cairn_file_compare(&row->facts, file) != CAIRN_FILE_SAME;
+    if (is_given_kept && !has_given && row->name[0] != '/') {
+        return MISSING;
+    }
+    if (has_given && strcmp(row->name, row->target) == 0) {
+        return NULL;
+    }
+    cairn_present_file real = cairn_file_look_at(row->target);
+
+    if (real.failure == 0) {
+        return cairn_file_compare(&row->facts, &real) != CAIRN_FILE_SAME ? CHANGED : NULL;
+    }
+    return has_given || (row->target[0] == '/' && row->origin.host != 0) ? NULL : MISSING;
 }
 
 static cairn_status compare(const reading *r, cairn_error *error)
@@ -137,14 +181,36 @@ static cairn_status compare(const reading *r, cairn_error *error)
         cairn_present_file file = cairn_file_look_at(rows.begin->name);
 
         for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-            if (row->kind == CAIRN_NOTED_READ && !is_own(r, row) && differs(row, &file)) {
+            const bool is_input = row->kind == CAIRN_NOTED_READ && !cairn_manifest_is_written(&r->rows, row->target);
+            const char *const change = is_input ? find_change(r, row, &file) : NULL;
+
+            if (change != NULL && !is_own(r, row->target)) {
                 return cairn_fail(error, CAIRN_E_MISMATCH,
                                   "the input file %.200s %s, and the program may read it again. Put the old file "
                                   "back and resume, or add --force to go on with this one; to begin anew: --start-over",
-                                  row->name, file.failure != 0 ? "cannot be found or read" : "has changed");
+                                  cairn_manifest_is_written(&r->rows, row->name) ? row->target : row->name, change);
             }
         }
     }
+    return CAIRN_OK;
+}
+
+/* Without this file a rank could not tell of a lost record, but the run need not stop for that. */
+static cairn_status prepare_directory(const char *directory, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (access(cairn_path_join(path, directory, CAIRN_OPENS_LOST), F_OK) == 0) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "the list of the program's input files could not be written, as on a full disk, so it is "
+                          "unknown whether they have changed. If you have changed none, resume with --force");
+    }
+    if (cairn_make_directories(directory, error) != CAIRN_OK) {
+        return error->status;
+    }
+    int fd = open(cairn_path_join(path, directory, CAIRN_OPENS_WHOLE), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    cairn_close(&fd);
     return CAIRN_OK;
 }
 
@@ -171,5 +237,46 @@ cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_er
         status = compare(&r, error);
     }
     cairn_input_list_free(&r.rows);
-    return status == CAIRN_OK ? cairn_make_directories(directory, error) : status;
+    return status == CAIRN_OK ? prepare_directory(directory, error) : status;
+}
+
+/* ---------------------------------------------------------------- spares */
+
+static bool has_two_versions(cairn_manifest_rows rows)
+{
+    const cairn_file_facts *first = NULL;
+
+    for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+        if (row->kind != CAIRN_NOTED_READ || row->origin.way != CAIRN_OPEN_SETUP) {
+            continue;
+        }
+        if (first == NULL) {
+            first = &row->facts;
+        }
+        const bool is_retimed = !cairn_facts_have_digest(first) && first->modified_ns != row->facts.modified_ns;
+
+        if (is_retimed || first->size != row->facts.size || !cairn_digest_equal(first->digest, row->facts.digest)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void cairn_opened_review_spares(const cairn_run *run)
+{
+    reading r = {.run = run};
+    char directory[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    (void)cairn_rundir_of_run(directory, run->options->dir, run->record->run, RUNDIR_OPENS, NULL);
+    (void)read_records(&r, directory, &error);
+    for (cairn_manifest_rows rows = {0}; cairn_manifest_next(&r.rows, &rows);) {
+        const cairn_input_note *const read = rows.begin;
+
+        if (has_two_versions(rows) && !is_own(&r, read->target)) {
+            cairn_inexact_record(&(cairn_inexact){.dir = run->options->dir, .file = read->name},
+                                 "a spare has read the input file %s after it had changed", read->name);
+        }
+    }
+    cairn_input_list_free(&r.rows);
 }

@@ -7,5 +7,8 @@
 
 /* Before each launch of a program whose opens are noted. CAIRN_E_MISMATCH names such a file. */
 cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_error *error);
+/* After a launch that has recovered in place. A spare makes its setup without a new launch, so an input
+ * that it has found changed can only be recorded as a finding. */
+void cairn_opened_review_spares(const cairn_run *run);
 
 #endif

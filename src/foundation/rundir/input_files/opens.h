@@ -3,8 +3,9 @@
  * to the file of its host. The supervisor reads them before a launch (input_files/opened.h).
  *
  * A record is a cairn_open_record and two names, each with its NUL: the one that the program has given,
- * and the one without symbolic links. A name is relative to the run's working directory, or absolute if
- * the file is elsewhere. Each record begins with the mark, so a torn one spoils no other. */
+ * and the one without symbolic links. A name is relative to the run's working directory, unless the file
+ * is elsewhere or the program has given an absolute one. Each record begins with the mark, so a torn one
+ * spoils no other. */
 #ifndef CAIRN_RUNDIR_INPUT_FILES_OPENS_H
 #define CAIRN_RUNDIR_INPUT_FILES_OPENS_H
 
@@ -13,12 +14,16 @@
 #define CAIRN_OPENS_LIBRARY "libcairn-opens.so"
 #define CAIRN_OPENS_MARK    "\nopens1" /* with its NUL; the digit is the format */
 
-/* libcairn calls this function of the library, with a uint64_t, at its first safe point and at each cut. */
+/* An empty file beside those of the hosts. It gets the second name when the record of a read is lost. */
+#define CAIRN_OPENS_WHOLE ".whole"
+#define CAIRN_OPENS_LOST  ".lost"
+
+/* libcairn calls this function of the library, with a uint64_t, after the first step and at each later cut. */
 #define CAIRN_OPENS_CUT "cairn_opens_cut"
 
 /* These letters are stored. */
 typedef enum cairn_open_kind {
-    CAIRN_OPEN_SETUP = 's',   /* a read before the first safe point, which each launch repeats */
+    CAIRN_OPEN_SETUP = 's',   /* a read until the end of the first step, which each launch may repeat */
     CAIRN_OPEN_STEP = 'r',    /* a later one; `number` is the attempt of the rank's last cut */
     CAIRN_OPEN_PROGRAM = 'x', /* the executable; `number` is the launch */
     CAIRN_OPEN_CHANGE = 'w'   /* the job writes, moves or removes it, so neither it nor anything below is an input */
