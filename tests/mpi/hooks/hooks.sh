@@ -12,7 +12,9 @@ cmp -s "$work/log" "$work/log1" || fail "$what: the ranks differ"
 for rank in 0 1; do # each call has the program's one process, also after a restore
     calls=$(sed -n "s/^\([a-z]*\) $rank \([01]\) 1$/\1\2/p" "$room/events" | tr '\n' ' ')
     pairs='(save0 continue0 )*'
-    [[ $calls =~ ^$pairs(save0\ )?restore0\ ${pairs}(save1\ continue1\ )*save1\ restore0\ $pairs(save0\ )?$ ]] ||
+    # The first attempt of a stop keeps the program stopped. A repeated one lets it run on (companion/hold.c).
+    stop='(save1 |(save1 continue1 )+save1 (continue1 )?)'
+    [[ $calls =~ ^$pairs(save0\ )?restore0\ $pairs${stop}restore0\ $pairs(save0\ )?$ ]] ||
         fail "$what: rank $rank had the calls $calls"
 done
 
