@@ -36,6 +36,7 @@ static node *discarded;      /* back_discard may be called with or without the g
 static unsigned misses;      /* in a row */
 static unsigned quick_polls; /* to come, which neither drive the runtime nor read the clock */
 static double missed_at;     /* the first of them */
+static double awaited_since; /* see polling_since; 0: a message has come */
 static bool has_yielded;     /* since the last poll */
 
 void back_count_buffered(uint32_t from, size_t bytes, bool begins)
@@ -88,6 +89,7 @@ static bool got(cairn_status status, const cairn_message *message, back_message 
         out->deferred = detach(out->from);
     }
     misses = quick_polls = 0;
+    awaited_since = 0;
     return true;
 }
 
@@ -134,6 +136,19 @@ static bool may_be_held(double elapsed)
     return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
 }
 
+/* A rank that stands still for a snapshot is given up only after seconds. So all polls in vain count as one
+ * wait, while the step and an attempt last. */
+static double polling_since(void)
+{
+    static uint64_t step;
+
+    if (awaited_since <= 0 || step != back.process->step || !back.process->is_active) {
+        awaited_since = missed_at;
+        step = back.process->step;
+    }
+    return awaited_since;
+}
+
 /* Nothing was there, for a program that may call MPI_Test in a loop. One that computes between its
  * polls keeps the core: on a busy machine each yield would cost it a time slice. */
 static void missed(uint32_t from)
@@ -158,7 +173,7 @@ static void missed(uint32_t from)
         if (may_be_held(returned_at - missed_at)) {
             misses = 0;
             if (!back.front->release_sends()) {
-                stop_holding(from, missed_at);
+                stop_holding(from, polling_since());
             }
         }
     }
