@@ -28,6 +28,7 @@
 #include <unistd.h>
 
 /* The oldest supported headers lack these. */
+#define FLAG_ALL_THREADS   (1U << 0)
 #define FLAG_SPEC_ALLOW    (1U << 2) /* no sandbox, so the processor need not be slowed down */
 #define FLAG_NEW_LISTENER  (1U << 3)
 #define FLAG_WAIT_KILLABLE (1U << 5)
@@ -40,6 +41,7 @@
 #define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0)
 #define ALLOW           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
+#define INVALID         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EINVAL)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
 #define IF(is_on, call) ((is_on) ? (call) : CAIRN_ARCH_NO_CALL) /* an early rule stops that bit */
@@ -96,6 +98,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         /* io_uring changes files without system calls, so it gets ENOSYS. Libraries then do without
          * it, as on an old kernel. */
         IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
+        /* A filter for all threads would bring this one to the journal's, which would wait for themselves. */
+        IS(IF(stops_queries, SYS_seccomp), 0, 4), LOAD(args[1]), HAS(FLAG_ALL_THREADS, 0, 1), INVALID, ALLOW,
         IS(SYS_open_by_handle_at, 0, 4), LOAD(args[2]), HAS(O_TRUNC, 0, !stops_arrivals), STOP, ALLOW,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
