@@ -174,13 +174,18 @@ typed --watch mpi sh -c 'mpirun -n 1 true'
 expect_no_text "$err" 'applies only' "$what"
 
 what="a program that links Cairn"
-echo "- $what is sent to cairn run"
+echo "- $what runs as under cairn run"
 cp "$jobs/heat" "$work/"
-typed mpirun -np 2 ./heat --steps 10
-expect_code 2 "$what"
-run "${as_user[@]}" sh -c "$(advice 'Start it with: ' "$err")"
+typed mpirun -np 3 --bind-to none ./heat --steps 10
 expect_code 0 "$what"
-expect_text "$work/cairn-heat/invocation.json" '"ranks": ?2' "$what"
+expect_text "$work/cairn-heat/invocation.json" '"ranks": ?3' "$what"
+expect_text "$work/cairn-heat/invocation.json" 'mpirun-args=--bind-to none"' "$what"
+typed mpirun --host localhost:3 ./heat --steps 10
+expect_code 2 "$what, without -n"
+expect_text "$err" 'the number of ranks with -n' "$what, without -n"
+typed mpirun -n 1 ./heat --steps 10 : -n 1 true
+expect_code 2 "$what, beside another"
+expect_text "$err" 'only this program' "$what, beside another"
 
 what="cairn behind the launcher"
 echo "- $what"

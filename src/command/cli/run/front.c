@@ -1,5 +1,6 @@
 /* `cairn [OPTIONS] [--] COMMAND [ARGS]`: a transparent run of the command as the user would type it
- * without Cairn. This only completes the settings, and run.c starts the run.
+ * without Cairn, unless it names its state (named.h). This only completes the settings, and run.c starts
+ * the run.
  *
  * `cairn run COMMAND`, at the end of this file, starts ranks, and the executable chooses their engine.
  * No script is read, and no job is started twice: a line that leaves its form open is refused. */
@@ -9,6 +10,7 @@
 #include "command/cli/run/detect.h"
 #include "command/cli/run/line.h"
 #include "command/cli/run/linked.h"
+#include "command/cli/run/named.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/companion.h"
@@ -116,29 +118,6 @@ static int pass_to_script(const run_settings *settings)
     return CAIRN_EXIT_USAGE;
 }
 
-/* The process of a program that links Cairn cannot be saved, and need not be. */
-static int refuse_linked(run_settings *settings)
-{
-    const char *const *const job = settings->run.job;
-    const char *const *const program = run_program_of(job);
-    char path[CAIRN_PATH_BYTES];
-    cairn_pack line = {0};
-
-    if (!run_find_program(*program, path) || (!settings->named_state && run_program_links(path) != RUN_LINKS_CAIRN)) {
-        return RUN_CONTINUE;
-    }
-    for (const char *const *word = job; run_is_launcher(job) && word + 1 < program; word++) {
-        if (strcmp(*word, "-n") == 0 || strcmp(*word, "-np") == 0) {
-            cairn_strings_add(&settings->given, "processes=%s", word[1]);
-        }
-    }
-    run_line_of_run(&line, cairn_program_name(), &settings->given, program);
-    fprintf(stderr, "cairn: %s is linked with Cairn, and saves its own state. Start it with: %s\n", path,
-            cairn_shell_text(&line));
-    free(line.data);
-    return CAIRN_EXIT_USAGE;
-}
-
 /* Several copies would fight for the default DIR, and none would be a rank of the others' job. */
 static int refuse_behind_launcher(const run_settings *settings)
 {
@@ -214,14 +193,17 @@ static int choose_mode(run_settings *settings)
 
 static int start_in_front(run_settings *settings)
 {
-    int status = refuse_behind_launcher(settings);
+    const int status = refuse_behind_launcher(settings);
 
+    if (status != RUN_CONTINUE) {
+        return status;
+    }
+    if (run_names_state(settings)) {
+        return run_start_named(settings);
+    }
     settings->is_in_front = true;
     settings->complete = choose_mode;
-    if (status == RUN_CONTINUE) {
-        status = refuse_linked(settings);
-    }
-    return status == RUN_CONTINUE ? run_start(settings) : status;
+    return run_start(settings);
 }
 
 int cairn_cli_front(int argc, char **argv, const char *const *commands)
@@ -322,6 +304,9 @@ static int start_ranks(run_settings *settings)
     const run_stored stored = run_find_stored(settings);
     const bool is_launcher = run_is_launcher(settings->run.job);
 
+    if (is_launcher && !settings->script && !is_in_script() && run_names_state(settings)) {
+        return run_start_named(settings);
+    }
     if (settings->script || !saves_processes(settings, links, stored)) {
         return run_start(settings);
     }

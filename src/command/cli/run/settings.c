@@ -114,7 +114,7 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
         cairn_config_set(CONFIG_LOG, "all");
         return RUN_CONTINUE;
     }
-    if (row->id == OPTION_KILL) {
+    if (row->id == OPTION_KILL_RANK) {
         return add_kill_orders(settings, value);
     }
     if (row->id == OPTION_INCREMENTAL || row->id == OPTION_NO_INCREMENTAL) {

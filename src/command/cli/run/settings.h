@@ -9,7 +9,7 @@
 
 /* The table does not store these: two may be repeated, and of each pair the later one counts. */
 enum {
-    OPTION_KILL = 256,
+    OPTION_KILL_RANK = 256,
     OPTION_WITHOUT,
     OPTION_INCREMENTAL,
     OPTION_NO_INCREMENTAL,

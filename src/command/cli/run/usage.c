@@ -116,11 +116,10 @@ static const cairn_usage_row rows[] = {
     USAGE_FLAG("no-incremental", 0, OPTION_NO_INCREMENTAL,
                "write every snapshot whole, so that damage to one spoils no other"),
     USAGE_FLAG("undo-files", 0, OPTION_UNDO_FILES,
-               "roll the files and standard output of a program that names its state back with its snapshots, so that "
-               "they end as in an undisturbed run"),
+               "roll the files and standard output of a program that names its state back with its snapshots (default, "
+               "except behind a wrapper, for Cairn's own jobs, and with --spares, --survive or --resume-with)"),
     USAGE_FLAG("no-undo-files", 0, OPTION_NO_UNDO_FILES,
-               "leave those files as they are, even in a rehearsal, or if the run begins from a snapshot that had the "
-               "option"),
+               "leave the files of such a program as they are, even if a restart empties them or writes lines again"),
     FLAG("final-snapshot", final_snapshot,
          "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
          "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),
@@ -141,10 +140,10 @@ static const cairn_usage_row rows[] = {
          "(default 600; 0: never)"),
     TIME("wait-timeout", wait_timeout, 1e-3, 1e9,
          "how long a call of the job waits for a message (default 600; for an unmodified program, no limit)"),
-    USAGE_OPTION("kill", 0, OPTION_KILL, "R@TIME", USAGE_TEXT,
+    USAGE_OPTION("kill", 0, OPTION_KILL_RANK, "R@TIME", USAGE_TEXT,
                  "for testing: send SIGKILL to rank R this long after the start, once. For several ranks, repeat the "
                  "option or separate its values by commas"),
-    USAGE_OPTION("kill", 0, OPTION_KILL, "R@PERCENT%", USAGE_TEXT,
+    USAGE_OPTION("kill", 0, OPTION_KILL_RANK, "R@PERCENT%", USAGE_TEXT,
                  "for testing: send SIGKILL to rank R when the job reports this progress, once"),
 
     USAGE_HEADING("Inspecting a run"),
@@ -247,7 +246,7 @@ static const cairn_usage_entry files[] = {
     {"DIR/log/mpirun.log", "everything that the ranks and the launcher printed on standard error"},
     {"DIR/log/debug/", "with -v or CAIRN_LOG: Cairn's decisions, in a file for each host"},
     {"DIR/transparent/RUN/", "with --transparent: each rank's exact output, the file journal, and copies of the "
-                             "program, its libraries and its input; with --undo-files the first two"},
+                             "program, its libraries and its input; with named state the first two"},
     {"DIR/trace/", "with --trace: the events of each rank"},
     {"DIR/costs.json", "with --costs: the run's time, throughput and messages"},
     {"DIR/stop", "a request from `cairn stop`"},
@@ -271,22 +270,21 @@ const cairn_usage cairn_run_usage = {
              "resumes it.\n"
              "Example: cairn run -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
-    .notes =
-        "If JOB links Cairn, its named state is saved, and otherwise its whole processes, as with --transparent. "
-        "A JOB that links neither MPI nor Cairn needs -n. To run a command once, leave out `run`: cairn ./job.sh. "
-        "That form takes these options too, before the command.\n"
-        "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
-        "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
-        "arguments and input, that is resumed.\n"
-        "A TIME is in seconds, or has the units d, h, m and s.\n"
-        "The job's standard output passes through unchanged. Rank 0 reads standard input from its beginning in "
-        "every launch; what arrives on a terminal or a pipe is copied to DIR for that. The launcher's own "
-        "messages go to DIR/log/mpirun.log. In a transparent run, standard output has each line once, and standard "
-        "input keeps its position.\n"
-        "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
-        "stop the run; a second SIGINT or SIGTERM kills the job. Ctrl-Z pauses it. These requests reach the ranks "
-        "through DIR, so a "
-        "program keeps its own signal handlers.",
+    .notes = "If JOB links Cairn, its named state is saved, and otherwise its whole processes, as with --transparent. "
+             "A JOB that links neither MPI nor Cairn needs -n. To run a command once, leave out `run`: cairn ./job.sh. "
+             "That form takes these options too, before the command.\n"
+             "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
+             "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
+             "arguments and input, that is resumed.\n"
+             "A TIME is in seconds, or has the units d, h, m and s.\n"
+             "The job's files and standard output roll back with it. Rank 0 reads standard input from its beginning in "
+             "every launch; what arrives on a terminal or a pipe is copied to DIR for that. The launcher's own "
+             "messages go to DIR/log/mpirun.log. With --transparent, standard "
+             "input keeps its position.\n"
+             "SIGUSR1 takes a snapshot now. SIGINT, SIGTERM, SIGUSR2 and `cairn stop DIR` take a last snapshot and "
+             "stop the run; a second SIGINT or SIGTERM kills the job. Ctrl-Z pauses it. These requests reach the ranks "
+             "through DIR, so a "
+             "program keeps its own signal handlers.",
     .statuses = statuses,
     .operands = USAGE_JOB,
     .environment = environment,
