@@ -86,7 +86,7 @@ target_link_libraries(cairn_guard PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_guard cairn-guard)
 
 # It is preloaded into the ranks of named state, so it needs no library but the C library's.
-add_library(cairn_opens MODULE transparent/opens/wrappers.c transparent/opens/record.c
+add_library(cairn_opens MODULE transparent/opens/wrappers.c transparent/opens/record.c transparent/opens/outputs.c
             foundation/rundir/input_files/places.c foundation/os/path.c foundation/base/fail.c foundation/base/status.c)
 cairn_without_sanitizers(cairn_opens)
 target_include_directories(cairn_opens SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)

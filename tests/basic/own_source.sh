@@ -31,8 +31,6 @@ compile_solver -DNAMED -O1 "${flags[@]}"
 start cairn resume
 let_finish
 
-# Without --undo-files, the steps that were computed again are in the file twice.
-sort -u "$results" | sort -k 2,2n -o "$results"
 compile_solver -O2
 expect_results_of "${mpirun[@]}" -n 3 ./solver
 

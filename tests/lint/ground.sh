@@ -103,6 +103,9 @@ variables src/transparent/guard/guard.c links nothing of Cairn
 paths src/transparent/guard/guard.c links nothing of Cairn
 variables src/transparent/opens/record.c runs in the user's program, without the library
 numbers src/transparent/opens/record.c runs in the user's program, without the library
+variables src/transparent/opens/outputs.c runs in the user's program, without the library
+numbers src/transparent/opens/outputs.c runs in the user's program, without the library
+directories src/transparent/opens/outputs.c runs in the user's program, without the library
 proc src/transparent/opens/record.c runs in the user's program, without the library
 paths src/transparent/journal/claims/sharing.c has a link of that name among the claims
 processors src/extras/scan/import/import_vectors.c has vector kernels beside portable ones

@@ -19,7 +19,7 @@ inner=() # precedes a program with named state
 begin_confined() {
     local command=("${inner[@]}" "${named_prefix[@]}" "$named") mode=("--$1")
     [ "$1" != transparent ] || command=("$plain")
-    [ "$1" != named ] || mode=()
+    [ "$1" != named ] || mode=(--no-undo-files)
     read -ra writers <<<"$2"
     if [ "$1" = mpirun ]; then
         begin "${as_user[@]}" "${outer[@]}" "$cairn" --dir "$dir" --interval off --grace "$patience" "${@:3}" \

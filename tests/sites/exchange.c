@@ -106,12 +106,20 @@ static void record_step(const char *gate)
     (void)fflush(stdout);
 }
 
+/* Its rollback of files brings the request back. */
+static int is_relaunch(void)
+{
+    const char *launch = getenv("CAIRN_LAUNCH");
+
+    return launch != NULL && launch[0] != '0';
+}
+
 static void grow_if_asked(const char *gate, size_t bytes)
 {
     char path[PATH_MAX];
 
     (void)snprintf(path, sizeof path, "%s.grow", gate);
-    if (rank == 1 && bytes > 0 && access(path, F_OK) == 0 && unlink(path) == 0) {
+    if (rank == 1 && bytes > 0 && !is_relaunch() && access(path, F_OK) == 0 && unlink(path) == 0) {
         (void)map(bytes);
     }
 }

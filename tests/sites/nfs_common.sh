@@ -129,6 +129,7 @@ prepare_churn() {
         plain=("$tools/site_races" "$steps" 1 "$workload")
     fi
     [ "$mode" != undo ] || options+=(--undo-files)
+    [ "$mode" != named ] || options+=(--no-undo-files)
     [ -z "$in_place" ] || spares=${#faults[@]} options+=(--spares ${#faults[@]})
     [ -n "$is_busy" ] || options+=(--interval off) # a later snapshot would leave nothing to undo
     rm -rf "$shared/plain" "$gates"

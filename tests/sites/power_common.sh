@@ -17,7 +17,7 @@ appending=(bash -c '"$@" >>printed' batch)
 choose() {
     local program=$tools/site_$2 option=(--transparent) plain
     [ "$1" != undo ] || program+=_named option=(--undo-files)
-    [ "$1" != named ] || program+=_named option=()
+    [ "$1" != named ] || program+=_named option=(--no-undo-files)
     job=(env "LD_PRELOAD=$tools/preload_syncs.so" "$cairn" run -n "${ranks-2}" --dir "$dir" --grace "$patience"
         --interval "${interval-1000}" --unless-done 0 "${option[@]}" -- "$program" "${@:3}")
     rm -f "$gates"/* "$SYNCS"/*

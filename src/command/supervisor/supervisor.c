@@ -6,6 +6,7 @@
 #include "command/supervisor/gpu.h"
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/input_files/opened.h"
+#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/logind.h"
@@ -570,6 +571,9 @@ static int launch_once(supervisor *s)
     }
     if (s->program.notes_opens && cairn_opened_check(&s->run, s->has_launched, &error) != CAIRN_OK) {
         return refuse_inputs(s, &error);
+    }
+    if (s->program.notes_opens && cairn_outputs_prepare(&s->run, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
     }
     if (cairn_risk_go_back(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));

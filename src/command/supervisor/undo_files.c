@@ -56,6 +56,20 @@ const char *cairn_undo_files_find_lack(void)
     return NULL;
 }
 
+/* For a new run, if no option says so. A wrapper or an interpreter has files, pipes and buffers that the
+ * journal in a rank cannot see, and Cairn's own jobs keep no files from one step to the next. */
+static bool is_default(const cairn_run_options *options, const cairn_program *program)
+{
+    if (program->kind != CAIRN_PROGRAM_LINKED && program->kind != CAIRN_PROGRAM_NATIVE) {
+        return false;
+    }
+    if (options->in_place || options->survive || options->output_option[0] != '\0') {
+        return false;
+    }
+    return options->resume_arguments == NULL && !cairn_program_is_own_job(program) &&
+           cairn_undo_files_find_lack() == NULL;
+}
+
 static cairn_status check(const cairn_run_options *options, const cairn_program *program, cairn_error *error)
 {
     const char *const what =
@@ -73,9 +87,9 @@ static cairn_status check(const cairn_run_options *options, const cairn_program 
     }
     if (options->output_option[0] != '\0') {
         return cairn_fail(error, CAIRN_E_INVALID,
-                          "%s's %s does not work with %s: standard output goes through DIR, which has a file for each "
-                          "rank",
-                          options->launcher->name, options->output_option, what);
+                          "%s's %s does not work with the rollback of files: standard output goes through DIR, which "
+                          "has a file for each rank. Leave it out, or give --no-undo-files",
+                          options->launcher->name, options->output_option);
     }
     if (!CAIRN_HAVE_TRANSPARENT) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", what, cairn_undo_files_find_lack());
@@ -89,8 +103,8 @@ static cairn_status check(const cairn_run_options *options, const cairn_program 
     return CAIRN_OK;
 }
 
-/* Without an option, a run keeps its choice, and a branch has that of its snapshot. */
-static bool is_wanted(const cairn_run_options *options)
+/* Without an option, a run keeps its choice, and a branch of a run with a journal has one too. */
+static bool is_wanted(const cairn_run_options *options, const cairn_program *program)
 {
     if (options->undo_files != CAIRN_UNDO_BY_DEFAULT) {
         return options->undo_files == CAIRN_UNDO_YES;
@@ -100,13 +114,16 @@ static bool is_wanted(const cairn_run_options *options)
     if (earlier != PRECEDENT_NONE) {
         return earlier == PRECEDENT_WITH_JOURNAL;
     }
-    return cairn_origin_of(options).undo_files;
+    if (program->kind != CAIRN_PROGRAM_UNMODIFIED && cairn_origin_of(options).undo_files) {
+        return true;
+    }
+    return is_default(options, program);
 }
 
 cairn_status cairn_undo_files_choose(cairn_run_options *options, cairn_program *program, cairn_error *error)
 {
     (void)cairn_companion_find(program->companion, NULL); /* only a host without a seccomp listener needs a tool */
-    if (!is_wanted(options)) {
+    if (!is_wanted(options, program)) {
         return CAIRN_OK;
     }
     options->kind = cairn_undo_files_run;

@@ -1,5 +1,6 @@
-/* Whether the files of a run with named state roll back. They do with --undo-files, and if the run
- * continues from a snapshot that was taken with it. */
+/* Whether the files of a run with named state roll back. They do, unless the user has switched that
+ * off, or the run has nothing to gain from it, or cannot have it (input_files/outputs.h). A run that has
+ * snapshots keeps what it began with. */
 #ifndef CAIRN_SUPERVISOR_UNDO_FILES_H
 #define CAIRN_SUPERVISOR_UNDO_FILES_H
 

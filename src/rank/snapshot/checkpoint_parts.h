@@ -418,6 +418,8 @@ void cairn_record_head(cairn_process *p, cut *c, uint64_t attempt, uint64_t step
 cairn_status cairn_region_save(const cairn_region *r, cairn_state *s);
 /* Tells the library that notes the files of named state, if it is loaded, after which cut the rank is. */
 void cairn_tell_opens(cairn_process *p, uint64_t attempt);
+/* Tells it of a cut, or with 0 that the setup is over. */
+void cairn_tell_outputs(uint64_t attempt);
 /* The state of this process and of its in-channels, into a new cut. */
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step);
 /* A copy of the state alone, of no attempt. NULL: no memory. */

@@ -175,15 +175,25 @@ cut *cairn_record_aside(cairn_process *p, uint64_t step)
     return c;
 }
 
-void cairn_tell_opens(cairn_process *p, uint64_t attempt)
+static void call_if_loaded(const char *function, uint64_t attempt)
 {
     void (*tell)(uint64_t) = NULL;
 
-    p->checkpoint->is_set_up = true;
-    *(void **)&tell = dlsym(RTLD_DEFAULT, CAIRN_OPENS_CUT);
+    *(void **)&tell = dlsym(RTLD_DEFAULT, function);
     if (tell != NULL) {
         tell(attempt);
     }
+}
+
+void cairn_tell_opens(cairn_process *p, uint64_t attempt)
+{
+    p->checkpoint->is_set_up = true;
+    call_if_loaded(CAIRN_OPENS_CUT, attempt);
+}
+
+void cairn_tell_outputs(uint64_t attempt)
+{
+    call_if_loaded(CAIRN_OUTPUTS_PASS, attempt);
 }
 
 void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
@@ -193,6 +203,7 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     cut *c = cairn_cut_new(p, own->index.count + (own->files != NULL));
 
     own->cut = c;
+    cairn_tell_outputs(attempt);
     if (own->is_set_up) {
         cairn_tell_opens(p, attempt);
     }

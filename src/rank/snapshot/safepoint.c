@@ -162,8 +162,11 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
         p->checkpoint->files->arrive(p, step);
         p->checkpoint->absence.awaited_since = 0.0; /* a rollback of files is not the program's delay */
     }
-    if (__builtin_expect(!p->checkpoint->is_set_up, 0) && p->step != CAIRN_NO_STEP) {
-        cairn_tell_opens(p, cl_latest(p->checkpoint->core));
+    if (__builtin_expect(!p->checkpoint->is_set_up, 0)) {
+        cairn_tell_outputs(0);
+        if (p->step != CAIRN_NO_STEP) {
+            cairn_tell_opens(p, cl_latest(p->checkpoint->core));
+        }
     }
     cairn_note_step(p, step);
     /* A job that is always inside calls leaves the driver thread no way in; and while the
@@ -341,6 +344,7 @@ cairn_status cairn_serve(cairn_process *p, const cairn_handlers *handlers, void 
     cairn_status status = CAIRN_E_AGAIN;
 
     cairn_enter(p);
+    cairn_tell_outputs(0);
     cairn_tell_opens(p, cl_latest(own->core));
     if (own->files != NULL) {
         own->files->arrive(p, CAIRN_NO_STEP);

@@ -312,6 +312,26 @@ void cairn_opens_note_write(int fd)
     errno = saved;
 }
 
+uint64_t cairn_opens_key_of(int fd)
+{
+    const int saved = errno;
+    struct stat about;
+    const bool is_regular = log_path[0] != '\0' && fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
+    scratch *const s = is_regular ? take_scratch() : NULL;
+    uint64_t key = 0;
+
+    if (s != NULL) {
+        if (find_path_of(fd, s->real) && is_of_user(s->real)) {
+            const struct iovec name = name_of(s->real, false);
+
+            key = XXH64(name.iov_base, name.iov_len, 0);
+        }
+        give_back(s);
+    }
+    errno = saved;
+    return key;
+}
+
 /* ---------------------------------------------------------------- the process */
 
 __attribute__((visibility("default"))) void cairn_opens_cut(uint64_t attempt);

@@ -5,6 +5,8 @@
 #ifndef CAIRN_OPENS_RECORD_H
 #define CAIRN_OPENS_RECORD_H
 
+#include <stdint.h>
+
 /* What a call changes under a name. */
 typedef enum cairn_opens_reach {
     CAIRN_OPENS_CONTENTS, /* the file that the name leads to */
@@ -18,5 +20,7 @@ bool cairn_opens_note_read(int base, const char *path, int fd);
 void cairn_opens_note_change(int base, const char *path, cairn_opens_reach reach);
 /* The program writes to this descriptor's file. */
 void cairn_opens_note_write(int fd);
+/* A digest of the name that a record would give this file, or 0 if it is not a regular file of the user's. */
+uint64_t cairn_opens_key_of(int fd);
 
 #endif

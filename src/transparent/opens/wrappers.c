@@ -1,5 +1,5 @@
 /* libcairn-opens.so is preloaded into the ranks of a program with named state. These wrappers tell
- * record.c which files the program reads and which it changes, and pass each call on.
+ * record.c and outputs.c which files the program reads and which it changes, and pass each call on.
  *
  * A change is noted before its call, since the rank may be killed right after it. A new file has no real
  * name until then, so that is noted afterwards too.
@@ -7,6 +7,7 @@
  * Fortran opens its inputs for writing as well. So an open with O_RDWR is a read unless the file is empty,
  * and the descriptor is *undecided* until the program first writes to it. A mark that outlasts its file
  * does no harm, since it only has another write noted. */
+#include "transparent/opens/outputs.h"
 #include "transparent/opens/record.h"
 
 #include <aio.h>
@@ -44,6 +45,9 @@ static bool changes(int flags)
 
 static void before_open(int base, const char *path, int flags)
 {
+    if ((flags & O_TRUNC) != 0) {
+        cairn_outputs_before_emptying(base, path);
+    }
     if (changes(flags)) {
         cairn_opens_note_change(base, path, CAIRN_OPENS_CONTENTS);
     }
@@ -53,6 +57,9 @@ static int after_open(int base, const char *path, int flags, int fd)
 {
     if (fd < 0 || (flags & (O_PATH | O_DIRECTORY)) != 0) {
         return fd;
+    }
+    if ((flags & O_ACCMODE) != O_RDONLY && (flags & (O_TRUNC | O_EXCL)) == 0) {
+        cairn_outputs_note_continued(fd);
     }
     if (changes(flags)) {
         cairn_opens_note_change(base, path, CAIRN_OPENS_CONTENTS);
@@ -92,9 +99,19 @@ static int after_open(int base, const char *path, int flags, int fd)
         OPEN(openat_2, base, base, path, flags)                                                                        \
     }
 
+#define WRAP_CREAT(name)                                                                                               \
+    WRAPPER int name(const char *path, mode_t mode)                                                                    \
+    {                                                                                                                  \
+        const int flags = O_WRONLY | O_CREAT | O_TRUNC;                                                                \
+        OPEN(name, AT_FDCWD, path, mode)                                                                               \
+    }
+
 /* The C library writes a stream without calling a wrapper, so none is undecided. */
 static int flags_of(const char *mode)
 {
+    if (mode[0] == 'w') {
+        return O_WRONLY | (strchr(mode, 'x') != NULL ? O_EXCL : O_TRUNC);
+    }
     return mode[0] == 'r' && strchr(mode, '+') == NULL ? O_RDONLY : O_WRONLY;
 }
 
@@ -158,6 +175,8 @@ static void before_write(int fd)
 /* NOLINTBEGIN(readability-inconsistent-declaration-parameter-name, readability-identifier-naming) */
 WRAP_OPENS(open, openat, __open_2, __openat_2)
 WRAP_OPENS(open64, openat64, __open64_2, __openat64_2)
+WRAP_CREAT(creat)
+WRAP_CREAT(creat64)
 WRAP_STREAM(fopen, (const char *path, const char *mode), path, mode)
 WRAP_STREAM(fopen64, (const char *path, const char *mode), path, mode)
 WRAP_STREAM(freopen, (const char *path, const char *mode, FILE *stream), path, mode, stream)
@@ -178,9 +197,7 @@ WRAP_WRITE(void *, mmap, SHARED(fd), (void *start, size_t bytes, int protection,
 WRAP_WRITE(void *, mmap64, SHARED(fd), (void *start, size_t bytes, int protection, int flags, int fd, off64_t at),
            start, bytes, protection, flags, fd, at)
 
-WRAP_NAME(creat, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, mode_t mode), path, mode)
 WRAP_NAME(truncate, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, off_t size), path, size)
-WRAP_NAME(creat64, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, mode_t mode), path, mode)
 WRAP_NAME(truncate64, AT_FDCWD, CAIRN_OPENS_CONTENTS, (const char *path, off64_t size), path, size)
 WRAP_NAME(mkstemp, AT_FDCWD, CAIRN_OPENS_NAME, (char *path), path)
 WRAP_NAME(mkostemp, AT_FDCWD, CAIRN_OPENS_NAME, (char *path, int flags), path, flags)

@@ -15,7 +15,7 @@
 #include "rank/snapshot/checkpoint_parts.h"
 #include "transparent/journal/journal.h"
 
-#define FILES_WITHOUT_JOURNAL "A new run without --undo-files rolls no file back" /* ends a refusal */
+#define FILES_WITHOUT_JOURNAL "A new run with --no-undo-files rolls no file back" /* ends a refusal */
 
 /* --- ending.c --- */
 /* In any thread. `cairn run` prints the message, and does not relaunch. */

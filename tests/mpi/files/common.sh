@@ -20,14 +20,14 @@ enter() {
 
 # undoing OPTION... -- PROGRAM ARGS: a run in the present directory. It prints its earlier output too.
 undoing() {
-    run "$cairn" run --undo-files --quiet -n 2 --dir "$PWD.dir" --interval 0.03 "$@"
+    run "$cairn" run --quiet -n 2 --dir "$PWD.dir" --interval 0.03 "$@"
     cp "$out" "$PWD.out"
 }
 
 # reference NAME RANKS PROGRAM ARGS: an undisturbed run without the journal.
 reference() {
     enter "$1"
-    run "$cairn" run --quiet -n "$2" --dir "$PWD.dir" --interval off -- "${@:3}"
+    run "$cairn" run --no-undo-files --quiet -n "$2" --dir "$PWD.dir" --interval off -- "${@:3}"
     expect_code 0 "the reference $1"
     cp "$out" "$PWD.out"
 }

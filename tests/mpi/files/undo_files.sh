@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# --undo-files: after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
+# By default, after kills, a stop and a failure, files and standard output equal those of an undisturbed run.
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"
 writer=("$tools/layer_writer" 100)
@@ -36,17 +36,21 @@ expect_same plain "a stop, and kills in the repeated setup"
 
 # What a wrapper prints appears once, before and after the program's output, also without a last newline.
 enter wrapped
-EVENTS=kill@20, undoing -- sh -c 'is_first() { [ "${OMPI_COMM_WORLD_RANK-$PMI_RANK}" = 0 ]; }
+EVENTS=kill@20, undoing --undo-files -- sh -c 'is_first() { [ "${OMPI_COMM_WORLD_RANK-$PMI_RANK}" = 0 ]; }
     ! is_first || echo before; "$@" || exit; ! is_first || printf after' wrapper "${writer[@]}"
 expect_restarts 1 "a wrapper"
 cmp "$PWD.out" <(echo before && cat "$room/plain.out" && printf after) || fail "a wrapper's output"
 
-enter early
+# The upgrade step: a program that the journal refuses runs without it, and its run stays so.
+enter without
 undoing -- "${writer[@]}" early
 expect_code 3 "a file that is opened before MPI_Init"
-expect_text "$err" "early for writing before MPI_Init" "a file that is opened before MPI_Init"
+expect_text "$err" "with --no-undo-files" "a file that is opened before MPI_Init"
+EVENTS=stop@20, undoing --no-undo-files -- "${writer[@]}" early
+expect_code 85 "--no-undo-files"
+undoing -- "${writer[@]}" early
+expect_code 0 "a run that began without a journal"
 
-# These resumes keep the option of their run.
 # The journal saves and rolls back what a repeated setup writes, which takes long on a slow disk.
 enter slow
 EVENTS=stop@20, undoing -- "${writer[@]}"

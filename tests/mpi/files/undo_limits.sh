@@ -10,11 +10,11 @@ writer=("$tools/layer_writer" 60)
 echo "- refusals"
 enter refused
 for option in --survive --spares=1; do
-    undoing "$option" -- "${writer[@]}"
+    undoing --undo-files "$option" -- "${writer[@]}"
     expect_code 2 "$option"
     expect_text "$err" "${option%=*} does not work with --undo-files" "$option"
 done
-undoing -- "$tools/plain_ring"
+undoing --undo-files -- "$tools/plain_ring"
 expect_code 2 "an unmodified program"
 undoing --interval 0 -- "$tools/layer_writer" 20 hdf5
 expect_text "$err" "not taken: .*h5 is an open HDF5" "an open HDF5 file"

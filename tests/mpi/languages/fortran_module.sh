@@ -17,7 +17,7 @@ compile cairn-fortran mpif90 -fcheck=bounds "$here/versions.f90" -o versions
 [ "$code" -eq 0 ] || give_up "versions.f90 does not compile"
 CAIRN_END_TIME=$((EPOCHSECONDS + 1000000)) run "$cairn" run --quiet -n 2 --dir stopped -- ./versions first
 expect_code 85 "a stop"
-[ "$(cat "$out")" = stopped ] || show=$out fail "a stop"
+expect_text "$err" '^stopped$' "a stop" # an undisturbed run does not print that
 run "$cairn" run --quiet -n 2 --dir wider --restarts 0 --from stopped/snapshots/000001 -- ./versions wider
 expect_text "$err" "cairn_restore: .*state field: .*\[6, 4, 2\].*\[6, 5, 2\].*Fortran's order" "another shape"
 [ "$code" -ne 0 ] || fail "another shape was accepted"

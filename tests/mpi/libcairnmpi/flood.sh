@@ -29,7 +29,8 @@ for back in "${backs[@]}"; do
         flood buffering --interval off --restarts 0 --watch deadlock
         [ "$back" != transparent ] || flood oversize --interval off --restarts 0
     done
-    flood refused --interval off --restarts 0
+    [ "$back" = transparent ] || filtered=(--no-undo-files) # a journal admits no filter for all threads
+    flood refused --interval off --restarts 0 "${filtered[@]}"
 done
 
 # The other cases have safe points.

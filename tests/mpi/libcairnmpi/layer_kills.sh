@@ -14,6 +14,11 @@ count=${COUNT:-3} first=${FIRST:-0}
 seed=${SEED:-$RANDOM}
 echo "seed $seed (SEED=$seed repeats it)"
 
+markers=/dev/shm/$(basename "$room")
+clean_up_more() {
+    rm -f "$markers"-death-*
+}
+
 sources=$top/tests/mpi/libcairnmpi/kills
 options=(-O1 -I "$top/include")
 libraries=(-L "$build/src" -lcairnmpi "-Wl,-rpath,$build/src")
@@ -56,15 +61,14 @@ for ((trial = first; trial < first + count; trial++)); do
     undisturbed $processes
     what="trial $trial: $language, $processes processes, $spares spares, deaths $deaths"
     echo "- $what"
-    mkdir "$room/kills"
     spare=()
     [ $spares -eq 0 ] || spare=(--spares "$spares")
-    run env KILLS="$deaths" KILLS_ROOM="$room/kills" "$cairn" run --quiet --interval 0.02 \
+    run env KILLS="$deaths" KILLS_ROOM="$markers" "$cairn" run --quiet --interval 0.02 \
         --dir "$room/dir" -n $processes "${spare[@]}" -- "$room/$language" $steps
     expect_code 0 "$what"
     cmp -s "$out" "$room/answer-$processes" || show=$out fail "$what: another answer"
-    [ "$(find "$room/kills" -type f | wc -l)" -eq "$(wc -w <<<"$deaths")" ] || fail "$what: not all were killed"
+    [ "$(find "$markers"-death-* -type f | wc -l)" -eq "$(wc -w <<<"$deaths")" ] || fail "$what: not all were killed"
     [ "$(got_over)" -gt 0 ] || fail "$what: nobody noticed"
-    rm -rf "$room/kills" "$room/dir"
+    rm -rf "$markers"-death-* "$room/dir"
 done
 report

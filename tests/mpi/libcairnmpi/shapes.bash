@@ -6,10 +6,11 @@ in_memory=yes
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 dir=$room/dir
 
-# again STATUS WORDS RANKS [OPTION...]: runs the program in the DIR that is there.
+# again STATUS WORDS RANKS [OPTION...]: runs the program in the DIR that is there. It reports from its
+# setup, which a journal would take back.
 again() {
     what="$2, -n ${*:3}"
-    SHAPES=$2 run "$cairn" run --quiet --dir "$dir" --interval 0.02 -n "${@:3}" -- "$tools/layer_shapes"
+    SHAPES=$2 run "$cairn" run --no-undo-files --quiet --dir "$dir" --interval 0.02 -n "${@:3}" -- "$tools/layer_shapes"
     expect_code "$1" "$what"
 }
 

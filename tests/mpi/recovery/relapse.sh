@@ -2,6 +2,7 @@
 # What counts against --restarts, and the snapshot before one from which the job crashes.
 # shellcheck source=tests/mpi/snapshots/phases.bash
 . "$(dirname "$0")/../snapshots/phases.bash"
+journal=(--no-undo-files)
 
 next "failures with progress between them do not add up"
 PHASES_FAULT='each 3' phases_in "$room/each" --restarts 1 -- 4

@@ -164,7 +164,7 @@ fi
 
 what="the trial notices files that do not roll back"
 echo "- $what"
-run "$cairn" run -n 1 --dir "$room/trial" --interval 0.2 -- \
+run "$cairn" run --no-undo-files -n 1 --dir "$room/trial" --interval 0.2 -- \
     "$build/libexec/check/cairn-trial" "$room/trial" "$room/file"
 expect_code 3 "$what"
 expect_text "$err" 'has not rolled back' "$what"

@@ -9,13 +9,13 @@ in_memory=yes
 dir=$room/dir control=$room/control log=$room/control/log
 large_mib=24 # where page faults or memory are measured
 
-# [mib=SIZE] start WHAT OPTION...: a new run.
+# [mib=SIZE] start WHAT OPTION...: a new run, whose log does not roll back.
 start() {
     what=$1
     job=("$tools/program_captured" "$control" "${mib:-4}")
     echo "- $what"
     rm -rf "$dir" "$control" && mkdir "$control" && : >"$log"
-    begin "$cairn" run --dir "$dir" "${@:2}" -- "${job[@]}"
+    begin "$cairn" run --no-undo-files --dir "$dir" "${@:2}" -- "${job[@]}"
 }
 # await_logged COUNT PATTERN: lines of the job's log.
 await_logged() {

@@ -15,8 +15,8 @@ extends 'an early end' ' \(step 999\)' '--final-from 990 --files host --incremen
     "$walk" 1000 1010 progress early in-flight
 
 is_not_taken 'different steps' 'different steps' -- "$walk" 10 uneven
-is_not_taken 'a message from later' 'sent after' -- "$walk" 1 backwards
-is_not_taken 'the same with a journal' 'files not be cut' --undo-files -- "$walk" 1 backwards
+is_not_taken 'a message from later' 'sent after' --no-undo-files -- "$walk" 1 backwards
+is_not_taken 'the same with a journal' 'files not be cut' -- "$walk" 1 backwards
 
 CAIRN_DIR=$room/plain CAIRN_FINAL_SNAPSHOT=1 run mpirun --oversubscribe -n 2 "$walk" 10
 expect_code 0 'plain mpirun'

@@ -4,6 +4,15 @@
 . "$(dirname "$0")/phases.bash"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 
+next "a damaged part is found before the files go back"
+PHASES_FAULT='stop 3' phases_in "$room/journal" -n 2 -- 4
+printf damage | dd of="$room/journal/snapshots/000001/process-000001.h5" bs=1 seek=3000 conv=notrunc status=none
+run "$cairn" resume "$room/journal" --from 1
+expect_code 66 "$what"
+run "$cairn" resume "$room/journal"
+expect_answer 1111 2
+journal=(--no-undo-files)
+
 next "a kept snapshot outlives the job's pruning, and does not count"
 PHASES_FAULT='stop 3' phases_in "$dir" -- 6
 run "$cairn" keep "$dir" 1

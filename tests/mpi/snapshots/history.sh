@@ -6,7 +6,8 @@ in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../common.sh"
 dir=$room/dir
-job=("$cairn" run --dir "$dir" -n 2 --keep 3 --interval off -- "$tools/program_state")
+# The cases resume copies of DIR, whose journal would not reach behind the snapshot that they begin with.
+job=("$cairn" run --no-undo-files --dir "$dir" -n 2 --keep 3 --interval off -- "$tools/program_state")
 
 # Launch the job and stop it, which adds one snapshot.
 one_snapshot() {

@@ -6,6 +6,7 @@ in_memory=yes
 ulimit -c 0
 phases=$tools/program_phases
 dir=$room/dir
+journal=() # a test in which a run returns to a newer snapshot sets this to --no-undo-files
 
 next() {
     echo "- $1"
@@ -19,7 +20,7 @@ phases_in() {
         options+=("$2")
         set -- "$1" "${@:3}"
     done
-    run "$cairn" run -n 1 --interval off --dir "$1" "${options[@]}" -- "$phases" "${@:3}"
+    run "$cairn" run "${journal[@]}" -n 1 --interval off --dir "$1" "${options[@]}" -- "$phases" "${@:3}"
 }
 
 # expect_answer ANSWER [SNAPSHOT]: the job was done, last from this snapshot.

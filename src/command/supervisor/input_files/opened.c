@@ -111,7 +111,7 @@ static cairn_status read_records(reading *r, const char *directory, cairn_error 
 
     CAIRN_DIR_EACH(entry, directory) {
         r->is_here = strcmp(entry.name, cairn_host_name(host)) == 0;
-        if (status == CAIRN_OK) {
+        if (status == CAIRN_OK && entry.name[0] != '.') {
             status = add_file(r, cairn_path_join(path, directory, entry.name), error);
         }
     }

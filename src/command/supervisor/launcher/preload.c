@@ -128,14 +128,6 @@ void cairn_preload_add_arguments(const cairn_program *program, char *const *word
     }
 }
 
-/* The user may have put their directory into PATH. */
-static bool is_own_job(const cairn_program *program)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return cairn_find_in_path(program->path, path) && cairn_is_own_job(path);
-}
-
 static void add_library(cairn_pack *list, const char *path)
 {
     cairn_pack_printf(list, "%s%s", list->bytes > 0 ? ":" : "", path);
@@ -151,7 +143,8 @@ static bool list_libraries(cairn_program *program, const cairn_run_options *opti
     cairn_pack list = {0};
 
     program->has_guard = program->may_be_serial && find_library(CAIRN_GUARD_NAME, options, guard);
-    program->notes_opens = may_name_state && !is_own_job(program) && find_library(CAIRN_OPENS_LIBRARY, options, opens);
+    program->notes_opens =
+        may_name_state && !cairn_program_is_own_job(program) && find_library(CAIRN_OPENS_LIBRARY, options, opens);
     if (!program->has_guard && !program->notes_opens) {
         return true;
     }

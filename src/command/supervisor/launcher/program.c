@@ -223,6 +223,13 @@ bool cairn_is_own_job(const char *path)
     return cairn_find_own_job(cairn_path_base(path), own) && realpath(path, real) != NULL && strcmp(real, own) == 0;
 }
 
+bool cairn_program_is_own_job(const cairn_program *program)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_find_in_path(program->path, path) && cairn_is_own_job(path);
+}
+
 static bool find(cairn_program *program, const cairn_run_options *options, cairn_console *console)
 {
     const char *name = options->job[0];

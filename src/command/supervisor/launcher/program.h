@@ -55,6 +55,8 @@ bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES]);
 /* Finds one of Cairn's own jobs, such as "scan", in the installation or in the build tree. */
 bool cairn_find_own_job(const char *name, char path[CAIRN_PATH_BYTES]);
 bool cairn_is_own_job(const char *path);
+/* Unlike `is_bundled`, this also holds if the user has put their directory into PATH. */
+bool cairn_program_is_own_job(const cairn_program *program);
 /* Finds the directory of the programs that `cairn check` launches. */
 bool cairn_find_check_programs(char directory[CAIRN_PATH_BYTES]);
 /* Finds cairn-rank (src/command/rank). */

@@ -1,5 +1,6 @@
 #include "command/supervisor/monitor/monitor.h"
 
+#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/filter.h"
 #include "command/supervisor/launcher/hydra/messages.h"
@@ -631,6 +632,14 @@ static void drain(cairn_monitor *m)
     cairn_console_erase_bar(m->console);
 }
 
+static bool read_ending(const cairn_launch_plan *plan, cairn_ending *ending)
+{
+    if (plan->output != NULL) {
+        return cairn_ending_read(plan->options->dir, plan->number, ending);
+    }
+    return plan->program->notes_opens && cairn_outputs_read_refusal(plan->options->dir, plan->run_id, ending);
+}
+
 static cairn_verdict final_verdict(cairn_monitor *monitor)
 {
     const cairn_launch_plan *const plan = monitor->evidence.plan;
@@ -643,7 +652,7 @@ static cairn_verdict final_verdict(cairn_monitor *monitor)
     if (monitor->input_has_failed) {
         return monitor->verdict;
     }
-    if (plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, &ending)) {
+    if (read_ending(plan, &ending)) {
         cairn_verdict verdict = cairn_verdict_failed(ending.status, "%s", ending.text);
 
         verdict.outcome = CAIRN_OUTCOME_ENDED;

@@ -38,7 +38,7 @@ void cairn_output_check_passed(const char *dir, bool is_new_run, cairn_console *
         (void)cairn_rundir_path(copy, dir, RUNDIR_OUTPUT_COPY, NULL);
         cairn_console_print(console, CAIRN_WARNING,
                             "%s was emptied, and will lack what the run has printed so far; the end of that is in %s. "
-                            "To keep it, resume with >>, or start a run with --undo-files",
+                            "To keep it, resume with >>",
                             record.path, copy);
     }
 }

@@ -53,7 +53,9 @@ static cairn_status check(const cairn_run *run, uint64_t snapshot, cairn_error *
     cairn_error cause;
 
     (void)cairn_store_home(home, dir, snapshot);
-    const cairn_status status = cairn_store_check(home, snapshot, run->record->run, CAIRN_DEPTH_SEALS, &cause);
+    /* Ranks with named state roll their files back before they read their parts, and that spoils the newer snapshots. */
+    const cairn_depth depth = run->options->kind.ranks_keep_journal ? CAIRN_DEPTH_FULL : CAIRN_DEPTH_SEALS;
+    const cairn_status status = cairn_store_check(home, snapshot, run->record->run, depth, &cause);
     if (status == CAIRN_E_MISMATCH && run->options->kind.saves_processes) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "--from %" PRIu64 ": that snapshot is of an earlier run, whose files cannot be rolled back",

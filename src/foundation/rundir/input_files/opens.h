@@ -21,6 +21,15 @@
 /* libcairn calls this function of the library, with a uint64_t, after the first step and at each later cut. */
 #define CAIRN_OPENS_CUT "cairn_opens_cut"
 
+/* A directory beside them, in a run whose output is guarded (transparent/opens/outputs.c). It has a mark for
+ * each file that the steps continue, and the other two entries. */
+#define CAIRN_OUTPUTS         ".outputs"
+#define CAIRN_OUTPUTS_SAVED   "saved"   /* a setup that begins now may continue from a snapshot */
+#define CAIRN_OUTPUTS_REFUSED "refused" /* has the name of the file that a setup would have emptied */
+
+/* libcairn calls this one with 0 at the first safe point, and with the attempt at each cut. */
+#define CAIRN_OUTPUTS_PASS "cairn_outputs_pass"
+
 /* These letters are stored. */
 typedef enum cairn_open_kind {
     CAIRN_OPEN_SETUP = 's',   /* a read until the end of the first step, which each launch may repeat */

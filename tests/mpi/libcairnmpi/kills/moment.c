@@ -2,7 +2,8 @@
  *
  * KILLS has the deaths of a run, one after the other, each as PROCESS:MOMENTS:MICROSECONDS. This
  * process comes to so many moments after the death before, and so much later it is killed by a
- * timer, whatever it does then. KILLS_ROOM is a folder, where a file tells of each death. */
+ * timer, whatever it does then. A file tells of each death. KILLS_ROOM is the start of its name, which
+ * is directly in /dev/shm, and so does not roll back. */
 #include "moment.h"
 
 #include <fcntl.h>
@@ -28,7 +29,7 @@ static void die_in(long microseconds)
 
 static void path_of(unsigned death, char *path, size_t bytes)
 {
-    (void)snprintf(path, bytes, "%s/death-%u", getenv("KILLS_ROOM"), death);
+    (void)snprintf(path, bytes, "%s-death-%u", getenv("KILLS_ROOM"), death);
 }
 
 /* This death, or NULL: there are no more. */

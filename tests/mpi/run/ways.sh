@@ -1,0 +1,122 @@
+#!/usr/bin/env bash
+# timeout: 240
+# Each way to start a job, with each kind of program, has a rank killed, is stopped, and is continued by the
+# same line. Its file and its output are then those of the plain command.
+# shellcheck source=tests/basic/common.sh
+. "$(dirname "$0")/../../basic/common.sh"
+sources=$top/tests/mpi/run/ways gate=$room/gate series=$work/series.txt
+
+what="compiling"
+must cmake --install "$build" --prefix "$room/installed"
+export PATH=$room/installed/bin:$PATH
+export PKG_CONFIG_PATH=$room/installed/lib/pkgconfig:$room/installed/lib64/pkgconfig:${PKG_CONFIG_PATH-}
+read -ra flags <<<"$(pkg-config --cflags --libs cairnmpi)"
+must cc "$sources/series.c" -o serial
+must mpicc -DPARALLEL "$sources/series.c" -o unchanged
+must mpicc -DPARALLEL -DNAMED "$sources/series.c" -o named "${flags[@]}"
+printf '#!/bin/sh\necho before && %s -n 2 ./unchanged "$@" && echo after\n' "${mpirun[*]}" >"$work/job.sh"
+chmod +x "$work/job.sh"
+
+# plain COMMAND...: the results that the following rows must have.
+plain() {
+    what="plain $*"
+    : >"$gate"
+    must "$@" "$gate"
+    cp "$said" "$room/plain.out" && mv "$series" "$room/plain.txt"
+}
+
+await_steps() {
+    await "progress ($what)" has_lines "$series" '^step' $(($(grep -c . "$series" 2>/dev/null) + 3))
+}
+
+# begin_row WORD...: a new run of `cairn WORD... GATE` that has a snapshot, and has written on since.
+begin_row() {
+    what="cairn $*"
+    echo "- $what"
+    rm -rf "$gate" "$series" "$work"/cairn-* "$room/out" "$room/err"
+    start cairn "$@" "$gate"
+    await_steps
+    must cairn snapshot
+    await_steps
+}
+
+kill_newest_rank() {
+    must_kill "$(pgrep -n -f "^[^ ]*/(serial|unchanged|named|fortran) $gate\$")"
+}
+
+row() {
+    begin_row "$@"
+    kill_newest_rank
+    await_steps
+    stop_run
+    : >"$gate"
+    start cairn "$@" "$gate"
+    finish
+    expect_code 0 "$what"
+    expect_text "$err" 'resum' "$what"
+    cmp -s "$series" "$room/plain.txt" || fail "$what: the file differs: $(diff "$series" "$room/plain.txt" | head -n 5)"
+    cmp -s "$out" "$room/plain.out" || fail "$what: the output differs: $(diff "$out" "$room/plain.out" | head -n 5)"
+}
+
+plain ./serial
+row ./serial
+row run -n 1 -- ./serial
+plain ./job.sh
+row ./job.sh
+plain "${mpirun[@]}" -n 1 ./named
+row ./named
+
+programs=(./unchanged ./named)
+if pkg-config --exists cairn-fortran; then
+    read -ra flags <<<"$(pkg-config --cflags --libs cairn-fortran)"
+    must mpif90 "$sources/series.f90" -o fortran "${flags[@]}"
+    programs+=(./fortran)
+else
+    left_out "named state in Fortran: Cairn was built without its compiler"
+fi
+for program in "${programs[@]}"; do
+    plain "${mpirun[@]}" -n 2 "$program"
+    row "${mpirun[@]}" -n 2 "$program"
+    row run -n 2 -- "$program"
+done
+
+# expect_kept: the run has ended before its file was emptied.
+expect_kept() {
+    finish
+    expect_code 66 "$what"
+    expect_text "$err" 'would have emptied series.txt' "$what"
+    expect_text "$series" '^step 0$' "$what"
+}
+
+# These runs have no journal, so the program's "w" is refused, until the user allows it.
+begin_row run -n 2 -- nice ./named
+stop_run
+start cairn run -n 2 -- nice ./named "$gate"
+expect_kept
+: >"$gate"
+start cairn run -n 2 --no-undo-files -- nice ./named "$gate"
+finish
+expect_code 0 "$what: --no-undo-files"
+expect_no_text "$series" '^step 0$' "$what: --no-undo-files"
+
+begin_row run -n 1 --spares 1 -- ./named
+must_kill "$(rank_pid "$work/cairn-named" 0)"
+expect_kept
+mv "$series" "$room/earlier.txt"
+: >"$gate"
+start cairn resume
+finish
+expect_code 0 "$what: the file was moved away"
+
+# A wrapper's own redirection counts too, but not what it does after the program.
+# shellcheck disable=SC2016 # for the wrapper
+wrapper=(run -n 1 --named-state -- sh -c './named "$0" >printed; status=$?
+    cp series.txt copy && cat copy >series.txt; exit $status')
+begin_row "${wrapper[@]}"
+stop_run
+start cairn "${wrapper[@]}" "$gate"
+finish
+expect_code 66 "$what"
+expect_text "$err" 'would have emptied printed' "$what"
+expect_text "$work/printed" '^step 0$' "$what"
+report
