@@ -45,7 +45,7 @@ cmp "$out" "$room/plain.out" || fail "a resume after a failure: the output diffe
 
 echo "- without a seccomp listener"
 enter traced
-undoing --kill 1@50% -- "$tools/plain_no_listener" "${writer[@]}"
+undoing --undo-files --kill 1@50% -- "$tools/plain_no_listener" "${writer[@]}"
 expect_restarts 1 "without a listener"
 expect_same plain "without a listener"
 
