@@ -37,6 +37,23 @@ RANK
     took "$what"
 }
 
+# named_line LAUNCHER OPTION...
+named_line() {
+    local what="cairn $* with named state" line="cairn --dir run --interval 0.2 --kill 1@50% $* heat ${plate[*]} >answer"
+    work=$room/named-$1 dir=$room/named-$1/run log=$room/named-$1/log
+    show=$log
+    mkdir -p "$work"
+    user_directory "$work"
+    submit_line stone,cairn "$line"
+    await_slurm 90 "$what" is_over
+    [ "$(state_of "$id")" = COMPLETED ] || fail "$what: it ended as $(state_of "$id")"
+    expect_text "$log" 'restart 1 of' "$what"
+    cmp -s "$work/answer" "$room/heat" || fail "$what: its answer"
+    took "$what"
+}
+
+beside named_line srun -n2 --cpu-bind none
+beside named_line mpirun --map-by node -n 2
 beside line_on_other_hosts srun -o out-%t
 beside line_on_other_hosts mpirun --host stone,cairn
 together
