@@ -54,8 +54,8 @@ row() {
     finish
     expect_code 0 "$what"
     expect_text "$err" 'resum' "$what"
-    cmp -s "$series" "$room/plain.txt" || fail "$what: the file differs: $(diff "$series" "$room/plain.txt" | head -n 5)"
-    cmp -s "$out" "$room/plain.out" || fail "$what: the output differs: $(diff "$out" "$room/plain.out" | head -n 5)"
+    diff "$series" "$room/plain.txt" >"$said" || show=$said fail "$what: the file differs"
+    diff "$out" "$room/plain.out" >"$said" || show=$said fail "$what: the output differs"
 }
 
 plain ./serial
@@ -94,6 +94,8 @@ stop_run
 start cairn run -n 2 -- nice ./named "$gate"
 expect_kept
 : >"$gate"
+start cairn resume --force # which is about inputs
+expect_kept
 start cairn run -n 2 --no-undo-files -- nice ./named "$gate"
 finish
 expect_code 0 "$what: --no-undo-files"

@@ -220,6 +220,20 @@ static bool accepts_present_files(const cairn_run *run)
     return run->options->force || (!run->has_state && !cairn_identity_means_to_resume(run->options));
 }
 
+/* The marks of the run's output stay, since to accept other inputs is not to give that up. */
+static cairn_status forget_records(const char *directory, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (strcmp(entry.name, CAIRN_OUTPUTS) != 0 &&
+            cairn_remove_tree(cairn_path_join(path, directory, entry.name), error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return CAIRN_OK;
+}
+
 cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_error *error)
 {
     reading r = {.run = run, .is_unasked = is_relaunch || cairn_scheduler_was_requeued()};
@@ -228,7 +242,7 @@ cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_er
     if (cairn_rundir_of_run(directory, run->options->dir, run->record->run, RUNDIR_OPENS, error) != CAIRN_OK) {
         return error->status;
     }
-    if (!is_relaunch && accepts_present_files(run) && cairn_remove_tree(directory, error) != CAIRN_OK) {
+    if (!is_relaunch && accepts_present_files(run) && forget_records(directory, error) != CAIRN_OK) {
         return error->status;
     }
     cairn_status status = read_records(&r, directory, error);
