@@ -136,8 +136,8 @@ static bool may_be_held(double elapsed)
     return elapsed > HELD_SECONDS && (elapsed < misses * DENSE_SECONDS || elapsed > SPARSE_SECONDS);
 }
 
-/* A rank that stands still for a snapshot is given up only after seconds. So all polls in vain count as one
- * wait, while the step and an attempt last. */
+/* An attempt that keeps the sender at its safe point is abandoned only after a wait of seconds. So the polls
+ * that find nothing count as one wait, for as long as the step and the attempt last. */
 static double polling_since(void)
 {
     static uint64_t step;

@@ -39,7 +39,8 @@ RANK
 
 # named_line LAUNCHER OPTION...
 named_line() {
-    local what="cairn $* with named state" line="cairn --dir run --interval 0.2 --kill 1@50% $* heat ${plate[*]} >answer"
+    local what="cairn $* with named state"
+    local line="cairn --dir run --interval 0.2 --kill 1@50% $* heat ${plate[*]} >answer"
     work=$room/named-$1 dir=$room/named-$1/run log=$room/named-$1/log
     show=$log
     mkdir -p "$work"

@@ -64,7 +64,7 @@ static bool follow_gates(const char *gates, uint64_t late[2])
 
 static void *open_count(void *unused)
 {
-    require(open("../work/count", O_RDONLY | O_CLOEXEC) >= 0, "a second open");
+    require(open("../study/count", O_RDONLY | O_CLOEXEC) >= 0, "a second open");
     return unused;
 }
 

@@ -6,7 +6,7 @@ plain_environment=yes
 . "$(dirname "$0")/../common.sh"
 [ -e "${cairn%/bin/*}/libexec/cairn/libcairn-opens.so" ] || skip "this Cairn has no transparent runs"
 export gates=$room/gates
-work=$room/work dir=$room/dir
+work=$room/study dir=$room/dir
 
 # start WHAT [OPTION...]: a run with a snapshot, which has read late-1 before it. $wrapper has lines
 # that each rank runs before the program.
@@ -68,7 +68,7 @@ expect_sum 2111
 
 # shellcheck disable=SC2016 # for the wrapper
 wrapper='[ "$OMPI_COMM_WORLD_RANK$PMI_RANK" != 0 ] || { ln -sf deck fort.10 && cat fort.10 "$gates/../err" >/dev/null
-    : >made && mv made ../work/ 2>/dev/null; ln -sf deck fort.10; }' \
+    : >made && mv made ../study/ 2>/dev/null; ln -sf deck fort.10; }' \
     start "a wrapper remakes a link, moves a file into the directory, and reads the job's log"
 kill_rank
 await_text "$err" 'restarted from snapshot'

@@ -53,7 +53,7 @@ static cairn_status check(const cairn_run *run, uint64_t snapshot, cairn_error *
     cairn_error cause;
 
     (void)cairn_store_home(home, dir, snapshot);
-    /* Ranks with named state roll their files back before they read their parts, and that spoils the newer snapshots. */
+    /* Ranks with named state roll their files back before they read their parts, which spoils newer snapshots. */
     const cairn_depth depth = run->options->kind.ranks_keep_journal ? CAIRN_DEPTH_FULL : CAIRN_DEPTH_SEALS;
     const cairn_status status = cairn_store_check(home, snapshot, run->record->run, depth, &cause);
     if (status == CAIRN_E_MISMATCH && run->options->kind.saves_processes) {
