@@ -80,11 +80,13 @@ static void give_back(scratch *s)
 
 /* ---------------------------------------------------------------- names */
 
-/* The launcher makes these files for the ranks, in a temporary directory that may be the working one. */
+/* The launcher makes these files for the ranks, in a temporary directory that may be the working one, or in
+ * Slurm's spool directory, which may be anywhere. */
 static bool is_of_launcher(const char *path)
 {
     return cairn_place_is_in_session(path) || strstr(path, "/cairn-mpi-") != NULL ||
-           strstr(path, "/prterun.") != NULL || strstr(path, "/prted.") != NULL;
+           strstr(path, "/prterun.") != NULL || strstr(path, "/prted.") != NULL ||
+           strstr(path, "/pmix_dstor_") != NULL || strstr(path, "/pmix-gds-") != NULL;
 }
 
 static bool is_of_user(const char *path)
