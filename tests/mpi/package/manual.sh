@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # wide
+# alone
 # covers: README.md docs/guide docs/reference docs/named-state docs/extras jobs/examples src/command/cli
 # main: README.md own-source
 # The examples of the manual run, and print what their page shows. Its links work, also once it is
