@@ -78,6 +78,10 @@ typedef struct back_events {
 /* Initialises Open MPI and joins the job. Collective. `threads` asks Open MPI for
  * MPI_THREAD_MULTIPLE. `events` is kept. */
 void back_init(int *argc, char ***argv, bool threads, const back_events *events);
+/* Under process images, a program may have libcairnmpi for its named state. Returns the function by
+ * which that library joins the job after MPI_Init (back/whole.c), or NULL. It calls MPI from a thread. */
+typedef void back_library_join(int *argc, char ***argv);
+back_library_join *back_find_library(void);
 /* Leaves the job and finalises Open MPI. Collective. */
 void back_finalize(void);
 /* Ends all ranks with this exit status, after one line on standard error unless `format` is NULL.

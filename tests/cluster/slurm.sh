@@ -3,7 +3,7 @@
 # timeout: 900
 # covers: slurm src/command/cli/sbatch src/command/site src/command/supervisor/launcher
 # covers: src/command/supervisor/steps tests/cluster/slurm tests/cluster/hosts tests/cluster/environment
-# covers: src/command/supervisor/cores/idle.c
+# covers: src/command/supervisor/cores/idle.c tests/mpi/run/ways
 # main: sbatch
 # The batch scripts of slurm/ on a real Slurm of eight hosts: whatever happens to a job, it comes to
 # the same answer, or stops for good when it is told to. The cluster is started once; what is tested
@@ -43,8 +43,8 @@ topics=("$@")
 # Those that need the cluster for themselves are the last. "killed" must not run beside "local",
 # since a slurmd that is killed never runs the epilog of a job that is just ending on its node.
 [ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch stand_in
-    salloc commands itself launchers in_front job_steps environment fallback connected outside scratch local
-    stopped rehearse debug alone killed kinds sbatch_lost idle cut_off)
+    salloc commands itself launchers in_front ways job_steps environment fallback connected outside scratch
+    local stopped rehearse debug alone killed kinds sbatch_lost idle cut_off)
 for topic in "${topics[@]}"; do
     # shellcheck source=/dev/null
     . "$here/$topic.sh" || fail "$topic"

@@ -97,13 +97,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
         return CAIRN_OK;
     }
-    if (found.uses_cairn && options->kind.is_step) {
-        return cairn_fail(
-            error, CAIRN_E_INVALID,
-            "%s is linked with Cairn, and so is saved only outside a saved script, by `cairn run` or cairn_batch",
-            name);
-    }
-    if (found.uses_cairn) {
+    if (found.uses_cairn && !options->kind.is_step) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--transparent: %s is linked with Cairn, and saves its own state: run it without this option",
                           name);

@@ -151,6 +151,11 @@ void back_init(int *argc, char ***argv, bool threads, const back_events *events)
     back.process->layer = &layer;
 }
 
+back_library_join *back_find_library(void)
+{
+    return nullptr;
+}
+
 void back_finalize(void)
 {
     is_finalizing = true;
@@ -163,10 +168,11 @@ cairn_process *cairn_mpi_process(void)
 {
     int begun = 0;
 
-    if (setup_state == SETUP_FINALIZED) { /* also by cairn_leave; Open MPI may not be finalized */
+    /* Also by cairn_leave; Open MPI may not be finalized. */
+    if (setup_state == SETUP_FINALIZED || (back.process != NULL && back.process->has_left)) {
         return NULL;
     }
-    if (back.process == NULL) { /* the MPI_Init of a process that is saved whole does not come here */
+    if (back.process == NULL) { /* outside a script, the MPI_Init of a process that is saved whole does not join */
         cairn_refuse_if_saved_whole();
     }
     if (back.process == NULL && PMPI_Initialized(&begun) == MPI_SUCCESS && begun) {

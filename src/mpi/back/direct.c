@@ -8,7 +8,7 @@
 
 #include "foundation/os/host.h"
 #include "foundation/os/memory/shared.h"
-#include "foundation/rundir/config.h"
+#include "rank/channel/launched.h"
 
 #include <cairn/mpi.h>
 #include <string.h>
@@ -37,8 +37,7 @@ static bool has_direct_access(void)
 {
     const cairn_process *process = cairn_mpi_process();
 
-    return !process->survive && process->trace == NULL && process->vector == NULL &&
-           !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
+    return !process->survive && process->trace == NULL && process->vector == NULL && cairn_launched_may_share_memory();
 }
 
 /* A program may have thousands of windows, and needs descriptors of its own. */

@@ -43,21 +43,27 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
                                        .load = message_load,
                                        .describe = waits_describe,
                                        .describe_queued = message_describe_queued};
+    back_library_join *const join_library = back_find_library();
+    const int needed = join_library != nullptr ? MPI_THREAD_MULTIPLE : required;
     int available = MPI_THREAD_SINGLE;
 
     if (time_of_life != BEFORE) {
         finding_error(CAIRN_EXIT_FAILURE, "MPI_Init", "called more than once", "", NULL);
     }
     fortran_redirect(); /* for what was loaded since the program began */
-    back_init(argc, argv, required == MPI_THREAD_MULTIPLE, &events);
+    back_init(argc, argv, needed == MPI_THREAD_MULTIPLE, &events);
     finding_begin();
     communicator_begin();
     message_begin();
     time_of_life = DURING;
     (void)PMPI_Query_thread(&available);
-    level = required == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : required;
+    level = needed == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : needed;
     threads_begin(level);
     communicator_meet(threads_many);
+    if (join_library != nullptr) {
+        join_library(argc, argv);
+        level = required;
+    }
     *provided = level;
     return MPI_SUCCESS;
 }

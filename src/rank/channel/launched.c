@@ -5,6 +5,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
+#include <dlfcn.h>
 #include <math.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,6 +15,17 @@
 #define PAUSE_MAX_SECONDS    0.2
 
 static double mpi_pause;
+
+/* Only the fronts of transparent/chooser/front.h have this function. */
+bool cairn_launched_is_saved_whole(void)
+{
+    return dlsym(RTLD_DEFAULT, "cairn_front_lacks") != nullptr;
+}
+
+bool cairn_launched_may_share_memory(void)
+{
+    return !cairn_config_equals(CONFIG_SHARED_MEMORY, "0") && !cairn_launched_is_saved_whole();
+}
 
 cairn_launched cairn_launched_read(void)
 {

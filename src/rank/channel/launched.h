@@ -15,6 +15,12 @@ cairn_launched cairn_launched_read(void);
 /* CAIRN_E_STATE, and what to do about it: MPI has fewer processes than were launched. */
 cairn_status cairn_launched_check(const cairn_launched *launched, uint32_t count, cairn_error *error);
 
+/* Whether this process has the MPI of a run that saves process images, as a step of a job script
+ * has. That run then takes the snapshots, and watches the time limit. */
+bool cairn_launched_is_saved_whole(void);
+/* Whether the ranks of a host may map each other's memory, which no process image can hold. */
+bool cairn_launched_may_share_memory(void);
+
 /* A host is crowded if it has eight ranks or more for each core. Waking each of them every few
  * milliseconds would leave no time for work, so there they look for messages at this period. */
 #define CAIRN_CROWDED_SECONDS 0.02

@@ -8,7 +8,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
 #include "foundation/os/memory/shared.h"
-#include "foundation/rundir/config.h"
+#include "rank/channel/launched.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -239,7 +239,7 @@ static void join(cairn_link *link, MPI_Comm host, near_address *addresses, char 
     neighbour *own = &near->neighbours[near->self];
 
     own->address = (near_address){.memory.fd = -1, .key_at = (uint64_t)(uintptr_t)&near->key, .rank = link->own_rank};
-    if (!cairn_config_equals(CONFIG_SHARED_MEMORY, "0") && near->count <= KNOCK_WORDS * KNOCK_BITS) {
+    if (cairn_launched_may_share_memory() && near->count <= KNOCK_WORDS * KNOCK_BITS) {
         own->head = cairn_shared_create("cairn", near->bytes, &own->address.memory);
         near->key = own->address.memory.key;
     }

@@ -97,6 +97,7 @@ cairn_status cairn_process_open(cairn_process *p, bool vectors, const int *argc,
 
 void cairn_process_free(cairn_process *p)
 {
+    p->has_left = true;
     cairn_channels_free(p);
     cairn_pieces_free(p);
     for (uint32_t i = 0; i < p->argument_count; i++) {

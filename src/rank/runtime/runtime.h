@@ -89,6 +89,7 @@ struct cairn_process {
         cairn_status fatal;          /* found while driving; every later call returns it */
         bool stopped;                /* the last snapshot is committed: every call says CAIRN_E_STOPPED */
         bool finishing;              /* this process is in cairn_finalize */
+        bool has_left;               /* that call has succeeded */
         bool is_active;              /* a snapshot is under way, or asked for */
         bool reports_sends;          /* hooks->first_send is called before every send */
         uint32_t gone;               /* channels that have ended, since their process is lost */

@@ -8,6 +8,7 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "rank/channel/launched.h"
 
 #include <math.h>
 
@@ -106,7 +107,7 @@ cairn_status cairn_stop_start(cairn_process *p, cairn_error *error)
 {
     stopping *own = &p->checkpoint->stopping;
 
-    own->end_time = cairn_config_end_time();
+    own->end_time = cairn_launched_is_saved_whole() ? 0 : cairn_config_end_time();
     return cairn_config_read(CONFIG_END_TIME, &own->end_time, error); /* for an invalid value */
 }
 

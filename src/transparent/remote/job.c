@@ -5,6 +5,10 @@
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
+#include <dlfcn.h>
+
+#pragma weak cairn_agent_belongs_to_script /* the agents of older images lack it */
+
 #define SERVE_MAX 256 /* messages at once: the program may be waiting to make a call */
 #define DOZE_NS   999000000L
 
@@ -28,6 +32,18 @@ void back_init(int *argc, char ***argv, bool threads, const back_events *events)
     stacks_open(events, threads);
     lone_begin(argc, argv, threads);
     stacks_adopt_threads();
+}
+
+/* Outside a script, the library refuses to be saved whole if the program uses it. */
+back_library_join *back_find_library(void)
+{
+    back_library_join *join = nullptr;
+
+    if (cairn_agent_belongs_to_script != nullptr && cairn_agent_belongs_to_script()) {
+        *(void **)&join = dlsym(RTLD_DEFAULT, "cairn_mpi_join_whole");
+        (void)dlerror(); /* a failed search is not the program's error */
+    }
+    return join;
 }
 
 /* A rank closes its endpoint after the barrier, so before that nothing may depend on the fabric. */

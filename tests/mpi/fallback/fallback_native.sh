@@ -40,20 +40,22 @@ for cause in --output-filename 'aprun is a launcher' CAIRN_NATIVE MPICH_GPU_SUPP
     expect_text "$err" "^cairn: warning: step $((++step)) is not saved: .*$cause" "$what"
 done
 
-begin_case "a step that names its state runs, and begins again after a stop"
+begin_case "a step that takes its own snapshots runs, and begins again after a stop"
 export heat
 heat=$(reachable "$jobs/heat")
 write_job <<'EOF'
 echo before
-mpirun -n 2 sh -c 'true' && mpirun -n 2 "$heat" --size 24 --steps 2000 --work 1000 2>/dev/null
+mpirun -n 2 sh -c 'true' && CAIRN_DIR=own mpirun -n 2 "$heat" --size 24 --steps 2000 --work 1000 2>/dev/null
 EOF
 "${as_user[@]}" "$job" >"$room/plain" 2>/dev/null || give_up "$what: the plain script fails"
+rm -r "$work/own"
 begin_transparent -- "$job"
-await_text "$err" 'step 2 is not saved: heat is linked with Cairn.*cairn_batch'
+await_text "$err" 'step 2 is not saved: heat takes its own snapshots, since CAIRN_DIR is set'
 stop_and_repeat 2>/dev/null
 finish
 expect_code 0 "$what"
 cmp -s "$room/plain" "$out" || show=$out fail "$what: the output differs"
+[ -e "$work/own/run.json" ] || fail "$what: its own DIR is missing"
 
 begin_case "a whole run goes back behind its snapshots, and can be stopped and resumed"
 seq 50000 >"$room/numbers" && chmod a+r "$room/numbers"

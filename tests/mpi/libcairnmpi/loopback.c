@@ -33,6 +33,11 @@ void back_init(int *argc, char ***argv, bool threads, const back_events *events)
     }
 }
 
+back_library_join *back_find_library(void)
+{
+    return nullptr;
+}
+
 void back_finalize(void)
 {
     (void)PMPI_Finalize();

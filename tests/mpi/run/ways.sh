@@ -4,17 +4,13 @@
 # same line. Its file and its output are then those of the plain command.
 # shellcheck source=tests/basic/common.sh
 . "$(dirname "$0")/../../basic/common.sh"
-sources=$top/tests/mpi/run/ways gate=$room/gate series=$work/series.txt
+# shellcheck source=tests/mpi/run/ways/programs.bash
+. "$(dirname "$0")/ways/programs.bash"
+gate=$room/gate series=$work/series.txt
 
-what="compiling"
-must cmake --install "$build" --prefix "$room/installed"
+compile_series "$room/installed" "$work" >"$said" 2>&1 || show=$said give_up "compiling"
 export PATH=$room/installed/bin:$PATH
-export PKG_CONFIG_PATH=$room/installed/lib/pkgconfig:$room/installed/lib64/pkgconfig:${PKG_CONFIG_PATH-}
-read -ra flags <<<"$(pkg-config --cflags --libs cairnmpi)"
-must cc "$sources/series.c" -o serial
-must mpicc -DPARALLEL "$sources/series.c" -o unchanged
-must mpicc -DPARALLEL -DNAMED "$sources/series.c" -o named "${flags[@]}"
-printf '#!/bin/sh\necho before && %s -n 2 ./unchanged "$@" && echo after\n' "${mpirun[*]}" >"$work/job.sh"
+printf '#!/bin/sh\necho before && %s -n 2 "$@" && echo after\n' "${mpirun[*]}" >"$work/job.sh"
 chmod +x "$work/job.sh"
 
 # plain COMMAND...: the results that the following rows must have.
@@ -61,23 +57,18 @@ row() {
 plain ./serial
 row ./serial
 row run -n 1 -- ./serial
-plain ./job.sh
-row ./job.sh
+plain ./job.sh nice ./named
+row ./job.sh nice ./named
 plain "${mpirun[@]}" -n 1 ./named
 row ./named
 
-programs=(./unchanged ./named)
-if pkg-config --exists cairn-fortran; then
-    read -ra flags <<<"$(pkg-config --cflags --libs cairn-fortran)"
-    must mpif90 "$sources/series.f90" -o fortran "${flags[@]}"
-    programs+=(./fortran)
-else
-    left_out "named state in Fortran: Cairn was built without its compiler"
-fi
-for program in "${programs[@]}"; do
+[ -e "$work/fortran" ] || left_out "named state in Fortran: Cairn was built without its compiler"
+for program in "${parallel_series[@]}"; do
     plain "${mpirun[@]}" -n 2 "$program"
     row "${mpirun[@]}" -n 2 "$program"
     row run -n 2 -- "$program"
+    plain ./job.sh "$program"
+    row ./job.sh "$program"
 done
 
 # expect_kept: the run has ended before its file was emptied.

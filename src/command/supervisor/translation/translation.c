@@ -12,6 +12,7 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
 
@@ -347,8 +348,12 @@ static cairn_status check_programs(cairn_translation *t, const cairn_run_options
             own.job = (const char *const *)words.items;
             status = words.has_failed ? CAIRN_OK : cairn_companion_choose(&program, &own, &console, error);
         }
-        /* Its MPI has no front, or it names its state. A whole run of the latter is better started anew. */
-        if (t->may_be_native && status != CAIRN_OK && (!program.found.uses_cairn || t->caller.step != 0)) {
+        if (status == CAIRN_OK && program.found.uses_cairn &&
+            cairn_task_getenv(task, cairn_config_name(CONFIG_DIR)) != nullptr) {
+            status = cairn_fail(error, CAIRN_E_INVALID, "%s takes its own snapshots, since %s is set",
+                                cairn_path_base(program.name), cairn_config_name(CONFIG_DIR));
+        }
+        if (t->may_be_native && status != CAIRN_OK) {
             (void)snprintf(t->native, sizeof t->native, "%.*s", (int)strcspn(error->text, ":"), error->text);
         } else if (t->may_be_native) {
             translation_judge_task(t, task, &program.found);

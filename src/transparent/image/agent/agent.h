@@ -59,6 +59,8 @@ const char *cairn_agent_tools(void);
 const char *cairn_agent_script_dir(void);
 /* The value of CONFIG_DETOUR for this launch (rundir/lost.h), or "". */
 const char *cairn_agent_detour(void);
+/* Whether the tree is a job script, or a rank of one of its steps. */
+bool cairn_agent_belongs_to_script(void);
 /* This process has libcairn. Ends the run if it is in a rank that Cairn has launched itself. */
 void cairn_agent_note_libcairn(void);
 /* Whether the sender is neither in the tree, nor its owner, nor free to signal left-over jobs. */

@@ -235,11 +235,16 @@ static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
     (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
 }
 
-void cairn_agent_note_libcairn(void)
+bool cairn_agent_belongs_to_script(void)
 {
     const cairn_tree_control *const control = cairn_agent_attach();
 
-    if (control != NULL && control->script.dir[0] == '\0' && !control->script.is_step) {
+    return control != NULL && (control->script.dir[0] != '\0' || control->script.is_step);
+}
+
+void cairn_agent_note_libcairn(void)
+{
+    if (cairn_agent_attach() != NULL && !cairn_agent_belongs_to_script()) {
         cairn_self.control->has_wrong_form = true;
         refuse(CAIRN_EXIT_USAGE, program_invocation_short_name,
                "is linked with Cairn, and saves its own state. Start its wrapper with: cairn run --named-state -n N -- "
