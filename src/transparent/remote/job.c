@@ -1,11 +1,13 @@
 /* Beginning and ending, and the rest of back.h. An image has all of the front's state, and no
  * program rolls back by itself, so the front's callbacks for snapshots are not used. */
+#include "foundation/rundir/config.h"
 #include "rank/channel/bell.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
 #include <dlfcn.h>
+#include <errno.h>
 
 #pragma weak cairn_agent_belongs_to_script /* the agents of older images lack it */
 
@@ -34,7 +36,8 @@ void back_init(int *argc, char ***argv, bool threads, const back_events *events)
     stacks_adopt_threads();
 }
 
-/* Outside a script, the library refuses to be saved whole if the program uses it. */
+/* Outside a script, the library refuses to be saved whole if the program uses it. Snapshots of its
+ * own would lack the program's messages, which it does not see here. */
 back_library_join *back_find_library(void)
 {
     back_library_join *join = nullptr;
@@ -42,6 +45,11 @@ back_library_join *back_find_library(void)
     if (cairn_agent_belongs_to_script != nullptr && cairn_agent_belongs_to_script()) {
         *(void **)&join = dlsym(RTLD_DEFAULT, "cairn_mpi_join_whole");
         (void)dlerror(); /* a failed search is not the program's error */
+    }
+    if (join != nullptr && cairn_config_is_set(CONFIG_DIR)) {
+        cairn_agent_need_own_mpi();
+        back_refuse("%s takes its own snapshots, since %s is set", program_invocation_short_name,
+                    cairn_config_name(CONFIG_DIR));
     }
     return join;
 }

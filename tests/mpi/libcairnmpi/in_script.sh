@@ -61,4 +61,17 @@ fresh
 run_cairn -- "$job"
 expect_code 0 "$what"
 sort "$out" | cmp -s - "$room/plain" || show=$out fail "$what: the program has stopped early"
+
+# These get their own MPI, although Cairn sees them only when they start.
+for launcher in '' 'mpirun --oversubscribe -n 2 nice'; do
+    what="its own DIR${launcher:+, behind a wrapper}"
+    echo "- $what"
+    write_job <<<"CAIRN_DIR=own CAIRN_FINAL_SNAPSHOT=1 $launcher $tools/layer_extend 20"
+    fresh
+    run_cairn -- "$job"
+    expect_code 0 "$what"
+    expect_text "$err" 'takes its own snapshots' "$what"
+    run "$cairn" show "$work/own"
+    expect_text "$out" 'mpi.messages' "$what"
+done
 report

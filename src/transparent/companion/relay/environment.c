@@ -119,6 +119,14 @@ static bool is_kept(const char *variable)
     return !cairn_starts_with(variable, PRELOAD) && !is_of_cairn(variable);
 }
 
+/* A script may give a step with named state a DIR for its own snapshots. */
+static bool is_users_dir(const char *variable)
+{
+    const char *const name = cairn_config_name(CONFIG_DIR);
+
+    return cairn_config_is_set(CONFIG_STEP) && cairn_starts_with(variable, name) && variable[strlen(name)] == '=';
+}
+
 /* Returns the variable as the user has set it, or NULL if it is the carrier's. */
 static const char *release(const char *variable)
 {
@@ -166,7 +174,7 @@ char **cairn_rank_environment(cairn_rank_numbers numbers, bool has_task, const c
     for (const char *const *at = original; *at != NULL; at++) {
         const char *const variable = has_held ? release(*at) : *at;
 
-        if (variable != NULL && is_kept(variable)) {
+        if (variable != NULL && (is_kept(variable) || is_users_dir(variable))) {
             cairn_pack_bytes(&text, variable, strlen(variable) + 1);
         }
     }
