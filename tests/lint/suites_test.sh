@@ -67,8 +67,9 @@ add sites.disk sites 50 bash "$PWD/tests/sites/disk.sh"
 add sites.disk.all 'sites;long' 900 bash "$PWD/tests/sites/disk.sh" all
 add sim.toy_mutants 'sim;wide' 20 bash "$PWD/tests/sim/cached.sh" sim.toy_mutants "$PWD/build/sim_toy"
 git init -q && git add -A && git commit -qm first
-git rev-parse HEAD >.ci/passed
+printf '%s\n' "all $(git rev-parse HEAD)" 'lint 7654321' >.ci/passed
 git add -A && git commit -qm second
+.ci/changes 2>&1 | grep -q 'the commit 7654321' || fail "the linters have no base of their own"
 
 chooses unit.a basic
 chooses mpi.here host
