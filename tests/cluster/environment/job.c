@@ -19,6 +19,9 @@ int main(int argc, char **argv)
     }
     printf("ready\n");
     (void)fflush(stdout);
+    /* Without Cairn, Hydra dies of SIGPIPE if rank 0 ends before the end of its input has come. */
+    while (argc == 1 && strcmp(rank, "0") == 0 && getchar() != EOF) {
+    }
     while (argc > 1 && access(argv[1], F_OK) != 0) {
         usleep(10000);
     }
