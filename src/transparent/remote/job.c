@@ -36,8 +36,7 @@ void back_init(int *argc, char ***argv, bool threads, const back_events *events)
     stacks_adopt_threads();
 }
 
-/* Outside a script, the library refuses to be saved whole if the program uses it. Snapshots of its
- * own would lack the program's messages, which it does not see here. */
+/* Only a step of a script joins the library. Elsewhere, the library refuses to be saved whole. */
 back_library_join *back_find_library(void)
 {
     back_library_join *join = nullptr;
@@ -46,6 +45,8 @@ back_library_join *back_find_library(void)
         *(void **)&join = dlsym(RTLD_DEFAULT, "cairn_mpi_join_whole");
         (void)dlerror(); /* a failed search is not the program's error */
     }
+    /* Snapshots of the library's own would lack the program's messages, which it does not see here.
+     * The launcher's line shows the variable earlier, unless a wrapper sets it. */
     if (join != nullptr && cairn_config_is_set(CONFIG_DIR)) {
         cairn_agent_need_own_mpi();
         back_refuse("%s takes its own snapshots, since %s is set", program_invocation_short_name,
