@@ -1,9 +1,11 @@
-/* cairn-task has three uses in a step of a job script (rundir/steps/task.h):
+/* cairn-task has four uses in a step of a job script (rundir/steps/task.h):
  *
- *   cairn-task report DIRECTORY RANK SIZE HOLDS PROGRAM NAME SEARCH
+ *   cairn-task report DIRECTORY RANK SIZE HOLDS PROGRAM NAME SEARCH [CONTAINER...]
  *       The script's launcher starts it in place of a program, and DIRECTORY gets what it finds.
  *       RANK and SIZE name the launcher's variables. If HOLDS is 1, it then waits for the end of
  *       its input, and so keeps the resources that the launcher has reserved.
+ *   cairn-task look FILE
+ *       A reporter starts it in the container. FILE gets its variables and its working directory.
  *   cairn-task enter STEP COMMAND...
  *       The carrier starts it before each companion. It has a reporter that has stayed start the
  *       command (holder.h), or else executes it.
@@ -16,6 +18,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
@@ -108,9 +111,6 @@ static void describe(cairn_step_task *task, char *const *words)
     cairn_task_add(task, TASK_UMASK, "%u", mask);
     cairn_task_add(task, TASK_TERMINAL, "%d", isatty(STDOUT_FILENO));
     add_cpus(task);
-    if (getcwd(path, sizeof path) != NULL) {
-        cairn_task_add(task, TASK_WORKDIR, "%s", path);
-    }
     if (find_program(words[WORD_NAME], words[WORD_SEARCH], path) && cairn_path_absolute(path, path, NULL) == CAIRN_OK) {
         cairn_task_add(task, TASK_FOUND, "%s", path);
     }
@@ -118,6 +118,16 @@ static void describe(cairn_step_task *task, char *const *words)
         if (getrlimit(i, &limit) == 0) {
             cairn_task_add(task, TASK_LIMIT, "%u=%llu", i, (unsigned long long)limit.rlim_cur);
         }
+    }
+}
+
+/* This is what a container's runtime may change. */
+static void add_surroundings(cairn_step_task *task)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (getcwd(path, sizeof path) != nullptr) {
+        cairn_task_add(task, TASK_WORKDIR, "%s", path);
     }
     for (char **at = environ; *at != NULL; at++) {
         cairn_task_add(task, TASK_VARIABLE, "%s", *at);
@@ -135,6 +145,38 @@ static bool write_report(const char *path, const cairn_step_task *task)
 
     free(pack.data);
     return fd >= 0 && close(fd) == 0 && is_written;
+}
+
+static int look(const char *path)
+{
+    cairn_step_task task = {0};
+
+    add_surroundings(&task);
+    const int status = write_report(path, &task) ? 0 : fail(path, "cannot be written");
+
+    cairn_strings_free(&task);
+    return status;
+}
+
+/* The reporter itself stays outside, since one that holds resources starts the container of the rank. */
+static bool look_inside(cairn_step_task *task, char *const *container, const char *path)
+{
+    char self[CAIRN_PATH_BYTES];
+    cairn_strings command = {0};
+
+    for (char *const *word = container; *word != nullptr; word++) {
+        cairn_strings_add(&command, "%s", *word);
+    }
+    command.has_failed |= !cairn_proc_program(0, self);
+    cairn_strings_add(&command, "%s", self);
+    cairn_strings_add(&command, "look");
+    cairn_strings_add(&command, "%s", path);
+    const cairn_child runtime = {.argv = (const char *const *)command.items, .fds = {{STDERR_FILENO, STDERR_FILENO}}};
+    const bool has_looked = !command.has_failed && cairn_child_run(&runtime, false, 0, nullptr, nullptr) == 0 &&
+                            cairn_task_read(path, 0, task, nullptr, nullptr) == CAIRN_OK;
+
+    cairn_strings_free(&command);
+    return has_looked;
 }
 
 static int report(char *const *words)
@@ -159,6 +201,15 @@ static int report(char *const *words)
         (void)signal(SIGTERM, SIG_IGN);
     }
     describe(&task, words);
+    (void)cairn_rundir_child(path, words[WORD_DIRECTORY], RUNDIR_TASK_INSIDE, rank, nullptr);
+    if (words[WORD_COUNT] == nullptr) {
+        add_surroundings(&task);
+    } else if (!look_inside(&task, words + WORD_COUNT, path)) {
+        cairn_notify(CAIRN_ERROR, "--container: %s does not start, or does not see Cairn and DIR at the host's paths",
+                     words[WORD_COUNT]);
+        cairn_strings_free(&task);
+        return CAIRN_EXIT_FAILURE;
+    }
     (void)cairn_rundir_child(path, words[WORD_DIRECTORY], RUNDIR_TASK_REPORT, rank, NULL);
     const bool is_written = write_report(path, &task);
 
@@ -269,8 +320,11 @@ CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
 {
-    if (argc == 2 + WORD_COUNT && strcmp(argv[1], "report") == 0) {
+    if (argc >= 2 + WORD_COUNT && strcmp(argv[1], "report") == 0) {
         return report(argv + 2);
+    }
+    if (argc == 3 && strcmp(argv[1], "look") == 0) {
+        return look(argv[2]);
     }
     if (argc > 3 && strcmp(argv[1], "enter") == 0) {
         return enter(argv[2], argv + 3);

@@ -29,6 +29,16 @@ SCRIPT
     took "$what"
 }
 
+step_in_container() {
+    begin_case "the ranks of an srun have the variables of --container, which starts once around each"
+    printf '%s\n' '#!/bin/sh' 'echo "[$INSIDE]"' "srun -n 2 sh -c 'echo \"[\$INSIDE]\"'" >"$work/job.sh"
+    printf '%s\n' '#!/bin/sh' 'INSIDE=$INSIDE+ exec "$@"' >"$work/runtime" && chmod 755 "$work/runtime"
+    submit_script --nodes=2 "--cairn-container=$work/runtime" job.sh
+    expect_end COMPLETED
+    expect_log '[]' '[+]' '[+]'
+    took "$what"
+}
+
 step_memory() {
     has_cgroups || return 0
     begin_case "a step exceeds its --mem every time"
@@ -133,5 +143,6 @@ beside step_fails
 beside joined_step_fails
 beside step_devices
 beside step_carried_by_srun
+beside step_in_container
 beside step_memory
 beside step_is_cancelled

@@ -81,6 +81,24 @@ run_transparent --container "$runtime" -- sh -c 'echo "$CONTAINED${CAIRN_RUN-}";
 expect_code 7 "$what"
 expect_lines "$out" "$what" yes step step
 
+start_anew "--container with --script: only the steps run inside"
+# shellcheck disable=SC2016
+run "${as_user[@]}" "$cairn" --container "$runtime" --script \
+    sh -c 'echo "${CONTAINED-no}"; mpirun -n 2 printenv CONTAINED'
+expect_code 0 "$what"
+expect_lines "$out" "$what" no yes yes
+
+start_anew "--container before a launcher: its variables, its programs and its working directory"
+mkdir -m 755 "$work/image"
+# shellcheck disable=SC2016
+printf '#!/bin/sh\necho "${OUTSIDE-gone} ${PWD##*/}"\n' >"$work/image/uname" && chmod 755 "$work/image/uname"
+OUTSIDE=leaked run_transparent --container "env -u OUTSIDE -C '$work/image' 'PATH=$work/image:$PATH'" -n 2 -- uname
+expect_code 0 "$what"
+expect_lines "$out" "$what" 'gone image' 'gone image'
+run_transparent --container false -n 2 -- uname
+expect_code 1 "$what: one that does not start"
+expect_text "$err" 'container: false does not start' "$what"
+
 for option in --kill=0@1h --spares=1 "--container=$runtime"; do
     start_anew "${option%%=*}: the descriptors are the shell's"
     run "${as_user[@]}" sh -c 'echo further >in; echo piped | "$@" 6<&0 5<in <in >out' - "$cairn" "$option" \

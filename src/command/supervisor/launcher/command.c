@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/command.h"
 
 #include "foundation/base/text.h"
+#include "foundation/os/shell.h"
 
 #include <stdlib.h>
 
@@ -9,6 +10,18 @@ void cairn_command_add(cairn_command *command, const char *const *arguments)
     for (; *arguments != NULL; arguments++) {
         cairn_strings_add(&command->arguments, "%s", *arguments);
     }
+}
+
+void cairn_command_add_line(cairn_command *command, const char *line)
+{
+    char **const words = cairn_shell_split_leniently(line != nullptr ? line : "");
+
+    if (words == nullptr) {
+        command->arguments.has_failed = true;
+        return;
+    }
+    cairn_command_add(command, (const char *const *)words);
+    free((void *)words);
 }
 
 void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...)

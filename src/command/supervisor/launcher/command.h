@@ -13,6 +13,8 @@ typedef struct cairn_command {
 
 /* Appends a list of arguments that ends with NULL, such as a CAIRN_ARGV. */
 void cairn_command_add(cairn_command *command, const char *const *arguments);
+/* Appends the words of a line, as a shell would split it. NULL has none. */
+void cairn_command_add_line(cairn_command *command, const char *line);
 
 /* A later change to a variable replaces an earlier one. */
 void cairn_command_setenv(cairn_command *command, const char *name, const char *format, ...) CAIRN_PRINTF(3, 4);

@@ -4,7 +4,6 @@
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/shell.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -13,13 +12,9 @@
 
 static bool copy_environment(const char *container, int file)
 {
-    char **const words = cairn_shell_split_leniently(container);
     cairn_command command = {0};
 
-    if (words == NULL) {
-        return false;
-    }
-    cairn_command_add(&command, (const char *const *)words);
+    cairn_command_add_line(&command, container);
     cairn_command_add(&command, CAIRN_ARGV("dd", "if=/proc/self/environ"));
     cairn_strings_add(&command.arguments, "of=/proc/self/fd/%d", TRIAL_FD);
     const cairn_child trial = {
@@ -27,7 +22,6 @@ static bool copy_environment(const char *container, int file)
     const bool is_copied = !command.arguments.has_failed && cairn_child_run(&trial, false, 0, NULL, NULL) == 0;
 
     cairn_command_free(&command);
-    free((void *)words);
     return is_copied;
 }
 

@@ -32,13 +32,7 @@ static void add_rank_command(const cairn_launch_plan *plan, cairn_command *comma
     if (options->layout != NULL && options->layout->entry_tool != NULL) {
         cairn_command_add(command, CAIRN_ARGV(options->layout->entry_tool, "enter", options->dir));
     }
-    if (options->container != NULL) {
-        char **const words = cairn_shell_split_leniently(options->container);
-
-        command->arguments.has_failed |= words == NULL;
-        cairn_command_add(command, words != NULL ? (const char *const *)words : CAIRN_ARGV(NULL));
-        free(words);
-    }
+    cairn_command_add_line(command, options->container);
     if (options->kind.saves_processes) {
         cairn_command_add(command, CAIRN_ARGV(plan->program->companion));
     }

@@ -1,7 +1,6 @@
 #include "command/supervisor/launcher/reach.h"
 
 #include "command/supervisor/launcher/hydra/hosts.h"
-#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 
 #include <sys/wait.h>
@@ -86,14 +85,11 @@ void cairn_reach_by_plan(const cairn_launch_plan *plan, const cairn_nodelist *ho
 {
     const cairn_launcher *const launcher = plan->options->launcher;
     const char *const path = plan->traits->path[0] != '\0' ? plan->traits->path : NULL;
-    const char *const given = plan->options->launcher_arguments;
-    char **const arguments = cairn_shell_split_leniently(given != NULL ? given : "");
-    cairn_command command = {.arguments.has_failed = arguments == NULL};
+    cairn_command command = {0};
 
     cairn_command_add(&command, CAIRN_ARGV(launcher->needs_own_path ? path : launcher->name));
-    cairn_command_add(&command, arguments != NULL ? (const char *const *)arguments : CAIRN_ARGV(NULL));
+    cairn_command_add_line(&command, plan->options->launcher_arguments);
     launcher->reach(plan, &command);
     cairn_reach_find_silent(path, &command, hosts, silent);
     cairn_command_free(&command);
-    free(arguments);
 }

@@ -318,6 +318,7 @@ static void add_reporter(const cairn_translation *t, uint32_t program, cairn_com
     cairn_strings_add(&command->arguments, "%u", program);
     cairn_command_add(command, CAIRN_ARGV(t->call.programs[program].items[0]));
     cairn_command_add(command, CAIRN_ARGV(search != NULL ? search : "/"));
+    cairn_command_add_line(command, t->container);
 }
 
 static void add_itself(const cairn_translation *t, uint32_t program, cairn_command *command)

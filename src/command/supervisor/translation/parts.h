@@ -40,6 +40,7 @@ struct cairn_translation {
     int files;                   /* RUNDIR_TASKS, or -1 */
     cairn_call call;
     cairn_present present;
+    const char *container;    /* Cairn's --container, or NULL */
     const char *own_hostfile; /* Cairn's --hostfile, or NULL */
     cairn_allocation named;   /* the hosts in the call's options, as the script knows them */
     cairn_allocation given;   /* those that the ranks may use, also the lost ones; empty: unknown */

@@ -637,6 +637,7 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     }
     t->files = -1;
     t->request = request;
+    t->container = options->container;
     t->own_hostfile = options->hostfile;
     t->layout.job = job;
     t->layout.fall_back = translation_fall_back;
