@@ -51,6 +51,15 @@ expect_code 85 "--no-undo-files"
 undoing -- "${writer[@]}" early
 expect_code 0 "a run that began without a journal"
 
+# The upgrade step for a program that also has restart files: nothing takes back what it has written.
+enter own
+EVENTS=stop@20, undoing --own-restart -- "${writer[@]}"
+expect_code 85 "--own-restart"
+echo "a note" >>appended.0
+undoing -- "${writer[@]}"
+expect_code 0 "a run that began with --own-restart"
+expect_text appended.0 "^a note$" "a run that began with --own-restart"
+
 # The journal saves and rolls back what a repeated setup writes, which takes long on a slow disk.
 enter slow
 EVENTS=stop@20, undoing -- "${writer[@]}"

@@ -78,6 +78,16 @@ typed 'cairn stop 3' && finish
 expect_new 11 'cairn sbatch --start-over job.sh 2'
 expect_new 12 'cairn sbatch job.sh 2'
 
+section "a run that 0.5.0 has submitted needs --resume"
+line='cairn sbatch --wrap "./sim 1 >res1"'
+expect_new 13 "$line"
+stop_job 1 13
+sed -i -E '/^(line|variable|session|outer-job|in-script)\b/d' "$work/.cairn/13/batch/queued" # 0.5.0 has none of these
+expect_new 14 "$line"
+submit 15 'STATE=CANCELLED cairn sbatch --resume 13' && run_job 15
+expect_code 0 "$what"
+expect_case 1 "$work/res1" 1
+
 section "a script that has failed begins anew"
 line='cairn sbatch --wrap "cairn snapshot; exit 3"'
 submit 21 "$line" && run_job 21
