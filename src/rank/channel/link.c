@@ -4,6 +4,7 @@
 #include "rank/channel/link_parts.h"
 #include "rank/channel/link_shortcuts.h"
 
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -154,6 +155,17 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     return status;
 }
 
+/* A slow rank may still answer a frame when this one is done. MPI_Finalize need not wait for it,
+ * and Open MPI warns of a send to a rank that has gone. */
+static void await_last_sends(cairn_link *link)
+{
+    cairn_error ignored;
+
+    link->idle = nullptr;
+    link->ended = nullptr;
+    (void)cairn_link_max(link, &(uint64_t){0}, HUGE_VAL, "the end", &ignored);
+}
+
 void cairn_link_close(cairn_link *link)
 {
     if (link == NULL) {
@@ -162,6 +174,9 @@ void cairn_link_close(cairn_link *link)
     const bool owns_mpi = link->owns_mpi;
 
     link_close_sends(link);
+    if (link->lost == 0) {
+        await_last_sends(link);
+    }
     link_close_receipts(link);
     (void)MPI_Cancel(&link->pulse);
     (void)MPI_Wait(&link->pulse, MPI_STATUS_IGNORE);

@@ -27,7 +27,7 @@ sbatch_row() {
     : >"$work.gate"
     user sbatch --quiet --wait job.sh || fail "$what: plain sbatch"
     has_steps 3000 || { show=$work/log fail "$what: the plain job has not finished"; return; }
-    mkdir "$work.plain" && mv "$work"/{printed,series.txt} "$work.plain" && rm "$work.gate" "$work/log"
+    mkdir "$work.plain" && mv "$work"/{log,printed,series.txt} "$work.plain" && rm "$work.gate"
 
     submit_script job.sh
     log=$work/log
@@ -45,8 +45,7 @@ sbatch_row() {
     expect_text "$work.said" 'resum' "$what"
     expect_end COMPLETED
     sed -i '/cairn: /d' "$log"
-    expect_log before after
-    for file in printed series.txt; do
+    for file in log printed series.txt; do
         diff "$work.plain/$file" "$work/$file" >"$work.said" || show=$work.said fail "$what: $file differs"
     done
     expect_no_text <(cat "$dir"/log/*.log) 'is not saved|cannot be saved' "$what"
