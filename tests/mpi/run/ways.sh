@@ -36,13 +36,13 @@ begin_row() {
     await_steps
 }
 
-kill_newest_rank() {
-    must_kill "$(pgrep -n -f "^[^ ]*/(serial|unchanged|named|fortran) $gate\$")"
+newest_rank() {
+    pgrep -n -f "^[^ ]*/(serial|unchanged|named|fortran)(-appending)? $gate\$"
 }
 
 row() {
     begin_row "$@"
-    kill_newest_rank
+    must_kill "$(newest_rank)"
     await_steps
     stop_run
     : >"$gate"
@@ -69,6 +69,30 @@ for program in "${parallel_series[@]}"; do
     row run -n 2 -- "$program"
     plain ./job.sh "$program"
     row ./job.sh "$program"
+done
+
+# Without a supervisor, signals ask for the snapshot and the stop, and the user repeats the line after the kill.
+for program in "${appending_series[@]}"; do
+    what="$program under a plain mpirun" dir=$room/$program.cairn
+    echo "- $what"
+    line=("CAIRN_DIR=$dir" "${mpirun[@]}" -n 2 "$program" "$gate")
+    rm -f "$gate" "$series"
+    start "${line[@]}"
+    await_steps
+    kill -USR1 "$(newest_rank)"
+    await "the snapshot ($what)" has_committed "$dir"
+    await_steps
+    must_kill "$(newest_rank)"
+    finish
+    start "${line[@]}"
+    await_steps
+    kill -USR2 "$(newest_rank)"
+    finish
+    expect_code 85 "$what: the stop"
+    sed -i 's/^step 0$/kept 0/' "$series" # A run that began again would write over this.
+    : >"$gate"
+    must "${line[@]}"
+    sed 's/^step 0$/kept 0/' "$room/plain.txt" | diff "$series" - >"$said" || show=$said fail "$what: the file differs"
 done
 
 # expect_kept: the run has ended before its file was emptied.
