@@ -15,11 +15,11 @@
 #define MAKES        CAIRN_ARGV("make", "gmake")
 #define OTHER_TOOLS  CAIRN_ARGV("ninja", "ninja-build", "snakemake")
 #define SHELLS       CAIRN_ARGV("sh", "dash", "bash")
+#define TIMERS       CAIRN_ARGV("time", "timeout")
 #define NAMING_WORDS 3   /* as in `python -m snakemake` */
 #define OF_SIGNAL    128 /* is added to its number in an exit status */
 
 static bool has_tool, has_make, is_child_of_make, has_own_status;
-static pid_t recipe_shell; /* between make and this process, or 0 */
 
 static bool runs_one_of(pid_t process, unsigned words, const char *const *names)
 {
@@ -36,24 +36,31 @@ static bool runs_one_of(pid_t process, unsigned words, const char *const *names)
     return is_found;
 }
 
-/* Whether a shell's line has only redirections and `&&`, so that it ends with the first failure. */
-static bool ends_at_failure(const char *line)
+/* Whether a shell's line may ask for a command's status, or goes on beside the command. */
+static bool takes_charge(const char *line)
 {
-    for (const char *at = line; *at != '\0'; at++) {
-        if (cairn_starts_with(at, "&&") || cairn_starts_with(at, ">&") || cairn_starts_with(at, "\\\n")) {
-            at++;
-        } else if (strchr(";&|!(`\n", *at) != NULL) {
-            return false;
+    for (const char *const *sign = CAIRN_ARGV("||", "$?", "PIPESTATUS", "! ", "if ", "while ", "until "); *sign != NULL;
+         sign++) {
+        if (strstr(line, *sign) != NULL) {
+            return true;
         }
     }
-    return true;
+    for (const char *at = line; *at != '\0'; at++) {
+        if (cairn_starts_with(at, "&&") || cairn_starts_with(at, ">&") || cairn_starts_with(at, "&>") ||
+            cairn_starts_with(at, "|&")) {
+            at++;
+        } else if (*at == '&') {
+            return true;
+        }
+    }
+    return false;
 }
 
-/* Whether it is a shell that make has started for such a line. */
-static bool only_passes_status(pid_t process)
+/* Whether it is `time` or the like, or a shell whose line does not take charge. */
+static bool only_waits(pid_t process)
 {
-    if (!runs_one_of(process, 1, SHELLS) || !runs_one_of(cairn_proc_parent(process), 1, MAKES)) {
-        return false;
+    if (!runs_one_of(process, 1, SHELLS)) {
+        return runs_one_of(process, 1, TIMERS);
     }
     size_t bytes = 0;
     char *const words = cairn_proc_read(process, "cmdline", &bytes);
@@ -64,10 +71,21 @@ static bool only_passes_status(pid_t process)
         option = last;
         last = words + at;
     }
-    const bool passes = option[0] == '-' && strchr(option, 'c') != NULL && ends_at_failure(last);
+    const bool waits = option[0] == '-' && strchr(option, 'c') != NULL && !takes_charge(last);
 
     free(words);
-    return passes;
+    return waits;
+}
+
+/* Returns the child of make that only waits for this command, or 0. */
+static pid_t find_recipe(pid_t command)
+{
+    for (pid_t process = cairn_proc_parent(command); only_waits(process); process = cairn_proc_parent(process)) {
+        if (runs_one_of(cairn_proc_parent(process), 1, MAKES)) {
+            return process;
+        }
+    }
+    return 0;
 }
 
 void cairn_build_tool_find(void)
@@ -76,7 +94,6 @@ void cairn_build_tool_find(void)
         return;
     }
     is_child_of_make = runs_one_of(getppid(), 1, MAKES);
-    recipe_shell = only_passes_status(getppid()) ? getppid() : 0;
     for (pid_t ancestor = getppid(); ancestor > 0 && !has_make; ancestor = cairn_proc_parent(ancestor)) {
         has_make = runs_one_of(ancestor, 1, MAKES);
         has_tool = has_tool || has_make || runs_one_of(ancestor, NAMING_WORDS, OTHER_TOOLS);
@@ -112,7 +129,13 @@ void cairn_build_tool_exit(int status)
     }
     if (is_child_of_make) {
         cairn_waiter_die_of(is_of_signal ? status - OF_SIGNAL : SIGTERM);
-    } else if (recipe_shell != 0 && cairn_proc_parent(cairn_waiter_command()) == recipe_shell) {
-        (void)kill(recipe_shell, SIGTERM);
+        return;
+    }
+    /* Without Cairn, the rest of the line would follow the program's death, or the end of its reader. */
+    const bool is_unfinished = !has_own_status && status != OF_SIGNAL + SIGPIPE;
+    const pid_t recipe = has_make && is_unfinished ? find_recipe(cairn_waiter_command()) : 0;
+
+    if (recipe != 0) {
+        (void)kill(recipe, SIGTERM);
     }
 }
