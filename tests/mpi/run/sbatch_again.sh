@@ -96,12 +96,18 @@ has_committed "$work/.cairn/21" || fail "$what: it has no snapshot"
 expect_new 22 "$line"
 
 section "an array resumes its stopped tasks"
-line='STATE=CANCELLED cairn sbatch --array=1-2 --wrap "./sim \$SLURM_ARRAY_TASK_ID >res\$SLURM_ARRAY_TASK_ID"'
+line='STATE=CANCELLED cairn sbatch --array=1-2 --wrap ". ./code.sh
+    ./sim \$SLURM_ARRAY_TASK_ID >res\$SLURM_ARRAY_TASK_ID"'
+echo : >"$work/code.sh"
 submit 31 "$line"
 run_job 31 SLURM_ARRAY_JOB_ID=31 SLURM_ARRAY_TASK_ID=1
 stop_job 2 31_2 SLURM_ARRAY_JOB_ID=31 SLURM_ARRAY_TASK_ID=2
+echo : >>"$work/code.sh"
 submit 32 "$line"
-expect_text "$err" 'resuming' "$what"
+expect_text "$err" 'other files: the input file code.sh has grown' "$what"
+echo : >"$work/code.sh"
+submit 32 "$line"
+expect_text "$err" 'resuming .* finished tasks run again' "$what"
 for task in 1 2; do
     run_job 32 SLURM_ARRAY_JOB_ID=32 "SLURM_ARRAY_TASK_ID=$task"
     expect_code 0 "$what: task $task"

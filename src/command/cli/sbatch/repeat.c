@@ -206,6 +206,7 @@ typedef struct search {
     batch_submission *submission;
     bool is_test;
     char found[CAIRN_PATH_BYTES];
+    bool is_array;
     /* Unless a run is found, the user is told of the one that has come closest. */
     char closest[CAIRN_PATH_BYTES];
     cairn_error why;
@@ -234,6 +235,7 @@ static void take_stopped(search *s, const char *dir, const batch_queued *stored,
             return;
         }
     }
+    s->is_array = stored->is_array;
     if (realpath(dir, s->found) == NULL) {
         s->found[0] = '\0';
     }
@@ -290,8 +292,8 @@ static int report(const search *s)
     char dir[CAIRN_PATH_BYTES];
 
     if (s->found[0] != '\0') {
-        fprintf(stderr, "cairn: %s: resuming the stopped run in %s; --start-over would begin anew\n", command,
-                relative_to(s->found, s->submission->cwd));
+        fprintf(stderr, "cairn: %s: resuming the stopped run in %s%s; --start-over would begin anew\n", command,
+                relative_to(s->found, s->submission->cwd), s->is_array ? ", whose finished tasks run again" : "");
         return RUN_CONTINUE;
     }
     if (s->closest[0] != '\0') {

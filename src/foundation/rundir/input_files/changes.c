@@ -278,6 +278,9 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     if (use == CAIRN_USE_TEMPORARY && found == CAIRN_FILE_GONE && c->choice.includes != NULL) {
         consequence = WARN; /* repeated work may get its copy */
     }
+    if (consequence == ALONE && use == CAIRN_USE_INPUT && cairn_listing_is_code(change->name)) {
+        consequence = ASK; /* the other tasks of an array append to data only */
+    }
     if (consequence == ALONE && cairn_manifest_has(notes, row->target, CAIRN_NOTED_TAILED)) {
         return; /* the job waits for just that */
     }

@@ -1,10 +1,13 @@
 #include "foundation/rundir/input_files/listings.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/input_files/kept.h"
 #include "foundation/rundir/input_files/manifest.h"
+
+#include <unistd.h>
 
 #define OF_WORKDIR "./"
 
@@ -71,24 +74,34 @@ bool cairn_listing_recall(const cairn_input_notes *notes, const cairn_input_note
 
 /* ---------------------------------------------------------------- new inputs */
 
-/* A hidden file has none, since no pattern finds it. */
 static const char *suffix_of(const char *entry)
 {
     const char *const dot = strrchr(entry, '.');
 
-    return dot != NULL && entry[0] != '.' ? dot : "";
+    return dot != NULL ? dot : "";
 }
 
-static bool is_of_data(const char *suffix)
+bool cairn_listing_is_code(const char *name)
 {
-    static const char *const others[] = {"", ".py", ".so", ".sh", ".bash", ".pl", ".R", ".jl", ".m", ".lua", ".tcl"};
+    static const char *const suffixes[] = {".py", ".so", ".sh", ".bash", ".pl", ".R", ".jl", ".m", ".lua", ".tcl"};
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(others); i++) {
-        if (strcmp(suffix, others[i]) == 0) {
-            return false;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(suffixes); i++) {
+        if (strcmp(suffix_of(name), suffixes[i]) == 0) {
+            return true;
         }
     }
-    return true;
+    return false;
+}
+
+static bool is_below_workdir(const cairn_input_note *row)
+{
+    return row->name[0] != '/' && strcmp(row->name, OF_WORKDIR) != 0;
+}
+
+/* No pattern finds a hidden file. The working directory has programs and notes without a suffix. */
+static bool may_be_data(const cairn_input_note *row, const char *entry)
+{
+    return entry[0] != '.' && !cairn_listing_is_code(entry) && (suffix_of(entry)[0] != '\0' || is_below_workdir(row));
 }
 
 static bool is_read_after(const cairn_input_list *list, const char *name, uint64_t time_ns)
@@ -104,29 +117,49 @@ static bool is_read_after(const cairn_input_list *list, const char *name, uint64
     return false;
 }
 
+static bool has_kind(const cairn_strings *kinds, const char *suffix)
+{
+    for (size_t i = 0; i < kinds->count; i++) {
+        if (strcmp(kinds->items[i], suffix) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds the suffixes of the data that the job has read after this listing. Python lists the directory
  * of its script for each import, so a single file there does not show that the job has chosen by it. */
 static void find_kinds(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present,
-                       cairn_strings *kinds)
+                       bool is_for_imports, cairn_strings *kinds)
 {
     char name[CAIRN_PATH_BYTES];
     cairn_strings seen = {0};
-    bool has_python = false;
 
-    for (size_t i = 0; i < present->count && !has_python; i++) {
-        has_python = strcmp(suffix_of(present->names[i]), ".py") == 0 &&
-                     is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), 0);
-    }
     for (size_t i = 0; i < present->count; i++) {
         const char *const suffix = suffix_of(present->names[i]);
 
-        if (!is_of_data(suffix) || cairn_strings_find(kinds, suffix) != NULL ||
+        if (!may_be_data(row, present->names[i]) || has_kind(kinds, suffix) ||
             !is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), row->origin.time_ns)) {
             continue;
         }
-        cairn_strings_add(has_python && cairn_strings_find(&seen, suffix) == NULL ? &seen : kinds, "%s", suffix);
+        cairn_strings_add(is_for_imports && !has_kind(&seen, suffix) ? &seen : kinds, "%s", suffix);
     }
     cairn_strings_free(&seen);
+}
+
+/* The job may have listed its inputs without having read one yet. That shows only in a directory that has
+ * files of a single kind. */
+static void add_only_kind(const cairn_input_note *row, const cairn_strings *listed, cairn_strings *kinds)
+{
+    bool is_uniform = listed->count > 1 && is_below_workdir(row);
+
+    for (size_t i = 0; is_uniform && i < listed->count; i++) {
+        is_uniform = may_be_data(row, listed->items[i]) && suffix_of(listed->items[i])[0] != '\0' &&
+                     strcmp(suffix_of(listed->items[i]), suffix_of(listed->items[0])) == 0;
+    }
+    if (is_uniform) {
+        cairn_strings_add(kinds, "%s", suffix_of(listed->items[0]));
+    }
 }
 
 static bool is_known(const cairn_input_list *list, const char *name)
@@ -136,20 +169,62 @@ static bool is_known(const cairn_input_list *list, const char *name)
     return rows.begin != rows.end || cairn_manifest_is_written(list, name);
 }
 
-/* `listed` is NULL without a copy, and the file's time must tell then. */
-static bool is_new_file(const cairn_input_note *row, const cairn_strings *listed, const char *path, const char *entry)
+/* Returns the type of an entry that the listing has not had, or 0. `listed` is NULL without a copy, and
+ * the entry's time must tell then. */
+static mode_t type_if_new(const cairn_input_note *row, const cairn_strings *listed, const char *path, const char *entry)
 {
     char file[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (listed != NULL && cairn_listing_has(listed, entry)) {
-        return false;
+    if ((listed != NULL && cairn_listing_has(listed, entry)) || stat(cairn_path_join(file, path, entry), &about) != 0) {
+        return 0;
     }
-    if (stat(cairn_path_join(file, path, entry), &about) != 0 || !S_ISREG(about.st_mode)) {
-        return false;
+    const uint64_t changed_ns = ((uint64_t)about.st_ctim.tv_sec * 1000000000) + (uint64_t)about.st_ctim.tv_nsec;
+
+    return listed != NULL || changed_ns > row->origin.time_ns ? about.st_mode & S_IFMT : 0;
+}
+
+/* A new directory is a case if it has a file that the job has read in one of the listed directories.
+ * Returns the name of that file, as seen from the listing, or NULL. */
+static char *find_in_new_case(const cairn_input_list *list, const cairn_input_note *row, const cairn_strings *listed,
+                              const char *path, const char *entry)
+{
+    char prefix[CAIRN_PATH_BYTES];
+    char name[CAIRN_PATH_BYTES];
+    char file[CAIRN_PATH_BYTES];
+
+    (void)cairn_listing_name_in(row->name, "", prefix);
+    for (cairn_manifest_rows rows = {0}; cairn_manifest_next(list, &rows);) {
+        const char *sibling = rows.begin->name;
+        const char *const rest = cairn_take_text(&sibling, prefix) ? strchr(sibling, '/') : NULL;
+
+        if (rest == NULL || rest[1] == '\0' || !may_be_data(row, cairn_path_base(rest))) {
+            continue;
+        }
+        (void)cairn_path_format(name, NULL, "%.*s", (int)(rest - sibling), sibling);
+        if (!cairn_listing_has(listed, name) || !is_read_after(list, rows.begin->name, row->origin.time_ns)) {
+            continue;
+        }
+        (void)cairn_path_format(name, NULL, "%s%s", entry, rest);
+        if (!is_known(list, cairn_listing_name_in(row->name, name, file)) &&
+            access(cairn_path_join(file, path, name), F_OK) == 0) {
+            return strdup(name);
+        }
     }
-    return listed != NULL ||
-           ((uint64_t)about.st_ctim.tv_sec * 1000000000) + (uint64_t)about.st_ctim.tv_nsec > row->origin.time_ns;
+    return NULL;
+}
+
+static bool has_python(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present)
+{
+    char name[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < present->count; i++) {
+        if (strcmp(suffix_of(present->names[i]), ".py") == 0 &&
+            is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), 0)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_input_list *list,
@@ -162,16 +237,25 @@ char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_i
     char *found = NULL;
 
     (void)cairn_dir_list(path, NULL, &present, NULL);
-    find_kinds(list, row, &present, &kinds);
-    const bool has_copy = kinds.count > 0 && cairn_listing_recall(notes, row, &listed);
+    const bool is_for_imports = has_python(list, row, &present);
+    const bool has_copy = cairn_listing_recall(notes, row, &listed);
 
-    for (size_t i = 0; kinds.count > 0 && i < present.count && found == NULL; i++) {
+    find_kinds(list, row, &present, is_for_imports, &kinds);
+    if (has_copy && kinds.count == 0) {
+        add_only_kind(row, &listed, &kinds);
+    }
+    for (size_t i = 0; (has_copy || kinds.count > 0) && i < present.count && found == NULL; i++) {
         const char *const entry = present.names[i];
 
-        if (cairn_strings_find(&kinds, suffix_of(entry)) != NULL &&
-            !is_known(list, cairn_listing_name_in(row->name, entry, name)) &&
-            is_new_file(row, has_copy ? &listed : NULL, path, entry)) {
+        if (entry[0] == '.' || is_known(list, cairn_listing_name_in(row->name, entry, name))) {
+            continue;
+        }
+        const mode_t type = type_if_new(row, has_copy ? &listed : NULL, path, entry);
+
+        if (S_ISREG(type) && has_kind(&kinds, suffix_of(entry))) {
             found = strdup(entry);
+        } else if (S_ISDIR(type) && has_copy && !is_for_imports) {
+            found = find_in_new_case(list, row, &listed, path, entry);
         }
     }
     cairn_strings_free(&listed);

@@ -18,6 +18,8 @@ void cairn_listing_keep(const cairn_input_notes *notes, cairn_input_note *row, c
 /* Returns false if the row has no intact copy. Free the entries in any case. */
 bool cairn_listing_recall(const cairn_input_notes *notes, const cairn_input_note *row, cairn_strings *entries);
 
+/* Whether the name has the suffix of a script or a library. */
+bool cairn_listing_is_code(const char *name);
 /* Looks for a file that the directory at `path` has gained since this listing, and that is like the
  * data which the job has read there afterwards. Returns its entry, which the caller frees, or NULL. */
 char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_input_list *list,

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# The same line is refused for a new input in a directory that the job has listed, and for nothing else.
+# shellcheck disable=SC2016 # the user's shell expands the lines
+# shellcheck source=tests/mpi/run/runs.bash
+. "$(dirname "$0")/runs.bash"
+
+create() {
+    typed "for file in $*; do mkdir -p \$(dirname \$file) && echo data >\$file; done"
+}
+
+# row SCRIPT PRESENT HARMLESS NEW: the last three name files.
+row() {
+    local line="cairn sh -c '$1'"
+    section "$1"
+    create "$2"
+    stopped 1 "$line"
+    create "$3" "$4"
+    typed "$line"
+    expect_code 2 "$what"
+    expect_text "$err" "has the new input file ${4#in/}\$" "$what"
+    rm "$work/$4"
+    typed "$line"
+    expect_code 0 "$what: $3"
+    expect_case 1 "$out" 1
+}
+
+row 'cat in/* >/dev/null; ./sim 1' 'in/case1 in/case2' 'in/notes.txt in/.hidden README' in/case3
+row 'cat in/*/x.dat >/dev/null; ./sim 1' 'in/a/x.dat in/b/x.dat' 'in/a/plot.png in/plots/x.png' in/c/x.dat
+row 'cat */x.dat >/dev/null; ./sim 1' 'a/x.dat' 'plots/x.png TODO' b/x.dat
+row 'set -- in/*.dat; ./sim 1; cat "$@" >/dev/null' 'in/1.dat in/2.dat' 'in/0.png' in/3.dat
+report
