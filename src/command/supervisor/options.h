@@ -81,7 +81,8 @@ typedef struct cairn_run_options {
     uint32_t keep, trace_size;
     const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
     cairn_undo_choice undo_files;
-    char output_option[32]; /* of the launcher: it acts on the ranks' standard output; or "" */
+    bool is_linked_behind_prefix; /* the ranks' command is `nice` or the like, before a program that links Cairn */
+    char output_option[32];       /* of the launcher: it acts on the ranks' standard output; or "" */
     bool no_copy, trace;
     bool share;
     bool close_connections;

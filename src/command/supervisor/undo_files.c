@@ -56,11 +56,12 @@ const char *cairn_undo_files_find_lack(void)
     return NULL;
 }
 
-/* For a new run, if no option says so. A wrapper or an interpreter has files, pipes and buffers that the
+/* For a new run, if no option says so. A script or an interpreter has files, pipes and buffers that the
  * journal in a rank cannot see, and Cairn's own jobs keep no files from one step to the next. */
 static bool is_default(const cairn_run_options *options, const cairn_program *program)
 {
-    if (program->kind != CAIRN_PROGRAM_LINKED && program->kind != CAIRN_PROGRAM_NATIVE) {
+    if (program->kind != CAIRN_PROGRAM_LINKED && program->kind != CAIRN_PROGRAM_NATIVE &&
+        !options->is_linked_behind_prefix) {
         return false;
     }
     if (options->in_place || options->survive || options->output_option[0] != '\0') {

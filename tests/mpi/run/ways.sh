@@ -61,6 +61,8 @@ plain ./job.sh nice ./named
 row ./job.sh nice ./named
 plain "${mpirun[@]}" -n 1 ./named
 row ./named
+plain "${mpirun[@]}" -n 2 nice ./named
+row "${mpirun[@]}" -n 2 nice ./named
 
 [ -e "$work/fortran" ] || left_out "named state in Fortran: Cairn was built without its compiler"
 for program in "${parallel_series[@]}"; do
@@ -104,14 +106,15 @@ expect_kept() {
 }
 
 # These runs have no journal, so the program's "w" is refused, until the user allows it.
-begin_row run -n 2 -- nice ./named
+printf '#!/bin/sh\nexec "$@"\n' >"$work/wrapper" && chmod +x "$work/wrapper"
+begin_row run -n 2 -- ./wrapper ./named
 stop_run
-start cairn run -n 2 -- nice ./named "$gate"
+start cairn run -n 2 -- ./wrapper ./named "$gate"
 expect_kept
 : >"$gate"
 start cairn resume --force # which is about inputs
 expect_kept
-start cairn run -n 2 --no-undo-files -- nice ./named "$gate"
+start cairn run -n 2 --no-undo-files -- ./wrapper ./named "$gate"
 finish
 expect_code 0 "$what: --no-undo-files"
 expect_no_text "$series" '^step 0$' "$what: --no-undo-files"

@@ -19,12 +19,16 @@
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
+#include "foundation/os/given.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 
 #include <ctype.h>
 #include <dlfcn.h>
 #include <sys/stat.h>
+#include <unistd.h>
+
+#define LAST_OF_SHELLS 9 /* the highest descriptor that every shell can redirect */
 
 static bool is_assignment(const char *word)
 {
@@ -191,6 +195,43 @@ static int choose_mode(run_settings *settings)
                : status;
 }
 
+/* These say that the job names its state, or have no meaning otherwise. */
+static bool has_option_for_named_state(const run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+    const bool is_from_path = options->from != NULL && options->from[strspn(options->from, "0123456789")] != '\0';
+
+    return settings->named_state || options->undo_files != CAIRN_UNDO_BY_DEFAULT || options->from_finished ||
+           is_from_path || cairn_config_is_set(CONFIG_PLAN);
+}
+
+/* Whether the line has a redirection such as `3>file`, or `<(COMMAND)`. Other descriptors are seldom meant
+ * for the program, and some terminals leave them open. */
+static bool has_further_descriptors(const char *const *job)
+{
+    bool has = false;
+
+    for (int number = STDERR_FILENO + 1; number <= LAST_OF_SHELLS; number++) {
+        has = has || cairn_given_find(number) != nullptr;
+    }
+    for (; *job != nullptr; job++) {
+        has = has || strstr(*job, "/dev/fd/") != nullptr;
+    }
+    return has;
+}
+
+/* Named state needs a launcher, which would close `3>file`. A command that had none is then saved whole,
+ * as in a script. An unfinished run keeps its engine. */
+static bool must_run_whole(const run_settings *settings)
+{
+    if (run_is_launcher(settings->run.job) || settings->run.ranks > 0 || has_option_for_named_state(settings)) {
+        return false;
+    }
+    const run_stored stored = run_find_stored(settings);
+
+    return stored == RUN_STORED_SCRIPT || (stored == RUN_STORED_NOTHING && has_further_descriptors(settings->run.job));
+}
+
 static int start_in_front(run_settings *settings)
 {
     const int status = refuse_behind_launcher(settings);
@@ -198,7 +239,8 @@ static int start_in_front(run_settings *settings)
     if (status != RUN_CONTINUE) {
         return status;
     }
-    if (run_names_state(settings)) {
+    if (run_names_state(settings) && !must_run_whole(settings)) {
+        settings->is_named_in_front = true;
         return run_start_named(settings);
     }
     settings->is_in_front = true;
@@ -263,16 +305,6 @@ static bool asks_for_ranks(const run_settings *settings, run_links links, run_st
         return options->ranks > 0 || stored != RUN_STORED_SCRIPT;
     }
     return links != RUN_LINKS_NOTHING || options->take_over > 0 || !run_find_program(options->job[0], path);
-}
-
-/* These say that the job names its state, or have no meaning otherwise. */
-static bool has_option_for_named_state(const run_settings *settings)
-{
-    const cairn_run_options *const options = &settings->run;
-    const bool is_from_path = options->from != NULL && options->from[strspn(options->from, "0123456789")] != '\0';
-
-    return settings->named_state || options->undo_files != CAIRN_UNDO_BY_DEFAULT || options->from_finished ||
-           is_from_path || cairn_config_is_set(CONFIG_PLAN);
 }
 
 /* Chooses the engine: whether whole processes are saved. With --resume-with nothing is, and the

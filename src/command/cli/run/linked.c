@@ -28,6 +28,15 @@ run_links run_program_links(const char *name)
     return found.uses_mpi || found.has_static_mpi ? RUN_LINKS_MPI : RUN_LINKS_NOTHING;
 }
 
+bool run_is_linked_behind_prefix(const char *const *job)
+{
+    const char *const *const program = run_program_of(job);
+    char path[CAIRN_PATH_BYTES];
+
+    return program != job && !run_is_launcher(job) && run_find_program(*program, path) && !cairn_is_own_job(path) &&
+           run_program_links(path) == RUN_LINKS_CAIRN;
+}
+
 run_links run_job_links(const char *const *job)
 {
     const char *const *const program = run_program_of(job);

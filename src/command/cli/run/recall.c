@@ -24,13 +24,13 @@ void run_move_hook(cairn_invocation *stored, const char *workdir)
 }
 
 /* A run without saved work may have failed for the very option that the user has now left out. */
-static bool continues_processes(const run_settings *settings)
+static bool continues_work(const run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
     cairn_run_record *record = NULL;
 
     if (options->is_resume || options->start_over ||
-        !(settings->is_in_front || settings->transparent || settings->script) ||
+        !(settings->is_in_front || settings->is_named_in_front || settings->transparent || settings->script) ||
         cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
         return false;
     }
@@ -46,7 +46,7 @@ int run_recall_options(run_settings *settings, cairn_invocation *stored)
     const size_t count = settings->given.count;
     int status = RUN_CONTINUE;
 
-    if (!continues_processes(settings) || cairn_invocation_read(settings->run.dir, stored, NULL) != CAIRN_OK) {
+    if (!continues_work(settings) || cairn_invocation_read(settings->run.dir, stored, NULL) != CAIRN_OK) {
         return RUN_CONTINUE;
     }
     run_move_hook(stored, ".");

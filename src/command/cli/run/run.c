@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/limits.h"
+#include "command/cli/run/linked.h"
 #include "command/cli/run/recall.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
@@ -672,6 +673,7 @@ int run_start(const run_settings *settings)
         status = imply_paused_clock(&placed);
     }
     if (status == CONTINUE) {
+        placed.run.is_linked_behind_prefix = run_is_linked_behind_prefix(placed.run.job);
         status = start_in_dir(&placed);
     }
     runs_choice_end(&choice, status);

@@ -28,8 +28,9 @@ typedef struct run_settings {
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 
-    bool is_in_front;    /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
-    bool may_be_wrapper; /* a rehearsal's job may turn out to name its state */
+    bool is_in_front;       /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
+    bool is_named_in_front; /* that form was typed for named state, and has become a `cairn run` */
+    bool may_be_wrapper;    /* a rehearsal's job may turn out to name its state */
     /* Adds options once DIR is chosen, and returns RUN_CONTINUE or an exit status; or is NULL. */
     int (*complete)(struct run_settings *settings);
 

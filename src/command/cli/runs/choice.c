@@ -54,11 +54,16 @@ static bool goes_back(const cairn_run_options *options)
     return options->from != NULL && options->from[strspn(options->from, "0123456789")] == '\0';
 }
 
+static bool is_typed_in_front(const runs_choice *c)
+{
+    return c->settings->is_in_front || c->settings->is_named_in_front;
+}
+
 static cairn_dir_wish wish_for(const runs_choice *c, const char *dir)
 {
     const cairn_run_options *const options = &c->settings->run;
     const bool means_usual =
-        options->from_finished || goes_back(options) || (options->start_over && !c->settings->is_in_front);
+        options->from_finished || goes_back(options) || (options->start_over && !is_typed_in_front(c));
 
     return (cairn_dir_wish){.is_given = c->usual[0] == '\0',
                             .is_in_front = c->settings->is_in_front,
@@ -396,16 +401,39 @@ static int check_resume(const runs_choice *c)
     return CAIRN_EXIT_USAGE;
 }
 
+/* A program with named state starts anew at each resume, and reads its variables again. */
+static int check_named_resume(const runs_choice *c)
+{
+    cairn_run_record *record = NULL;
+    runs_variables stored = {0};
+    runs_difference difference = {0};
+
+    if (cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && !record->finished && record->transparent == 0 &&
+        runs_variables_read(c->dir, record->run, &stored, NULL) == CAIRN_OK) {
+        difference = runs_variables_find_lost(&stored, &c->command.variables);
+    }
+    cairn_strings_free(&stored.list);
+    cairn_run_record_free(record);
+    if (difference.likeness <= RUNS_ALIKE) {
+        return RUN_CONTINUE;
+    }
+    cairn_notify(CAIRN_ERROR,
+                 "the program of the run in %s would start again without the value that you gave it in %s. Set that "
+                 "as before, or add --force",
+                 c->dir, difference.text);
+    return CAIRN_EXIT_USAGE;
+}
+
 /* The supervisor compares the arguments and the input. Batch scripts and servers rely on
  * `cairn run --dir` to resume in any environment, so a changed value only gets a warning there. */
 static int check_given(runs_choice *c)
 {
     const cairn_run_options *const options = &c->settings->run;
-    const bool is_in_front = c->settings->is_in_front;
+    const bool is_in_front = is_typed_in_front(c);
     occupant o = {.has_same_arguments = true};
 
-    if (options->is_resume && is_in_front && !options->start_over && !options->force) {
-        return check_resume(c);
+    if (options->is_resume && !options->start_over && !options->force) {
+        return is_in_front ? check_resume(c) : check_named_resume(c);
     }
     if (options->is_resume || options->start_over || options->force ||
         (!is_in_front && (options->obey_stop || cairn_identity_means_to_resume(options))) ||
@@ -414,7 +442,7 @@ static int check_given(runs_choice *c)
     }
     cairn_run_record *const record = gather(&o, c->dir);
 
-    if (record != NULL && !record->finished && record->transparent > 0 &&
+    if (record != NULL && !record->finished && (record->transparent > 0 || is_in_front) &&
         runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME) {
         o.difference = runs_command_compare_variables(&c->command, c->dir, record);
         weigh(c, &o);
@@ -539,7 +567,7 @@ static cairn_status publish_run(runs_choice *c, const char *run, bool resumes, c
         return CAIRN_OK;
     }
     memcpy(c->run, run, sizeof c->run);
-    if (!resumes && (is_default || c->settings->transparent || c->settings->script)) {
+    if (!resumes && (is_default || is_typed_in_front(c) || c->settings->transparent || c->settings->script)) {
         status = runs_variables_write(c->dir, run, &c->command.variables, error);
     }
     unlock(c);

@@ -3,6 +3,7 @@
  * variable was set in the session, and 'i' if that has inherited it. */
 #include "command/cli/runs/variables.h"
 
+#include "command/cli/run/remember.h"
 #include "command/cli/runs/session.h"
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
@@ -337,6 +338,13 @@ static const char *find_item(const cairn_strings *list, const char *item, size_t
                : cairn_strings_find(list, item);
 }
 
+static void name_the_rest(comparison *c)
+{
+    if (c->count > NAMED_MAX) {
+        (void)cairn_text_append(c->difference.text, sizeof c->difference.text, " and %zu more", c->count - NAMED_MAX);
+    }
+}
+
 runs_difference runs_variables_compare(const runs_variables *stored, const runs_variables *present)
 {
     comparison c = {.stored = stored, .present = present};
@@ -349,13 +357,28 @@ runs_difference runs_variables_compare(const runs_variables *stored, const runs_
             compare_one(&c, stored->list.items[i], NULL);
         }
     }
-    if (c.count > NAMED_MAX) {
-        (void)cairn_text_append(c.difference.text, sizeof c.difference.text, " and %zu more", c.count - NAMED_MAX);
-    }
+    name_the_rest(&c);
     if (c.activation[0] != '\0' && c.difference.likeness == RUNS_OTHER) {
         c.difference.likeness = RUNS_DOUBTFUL;
         (void)snprintf(c.difference.text, sizeof c.difference.text, "its activated environment ($%s)", c.activation);
     }
+    return c.difference;
+}
+
+runs_difference runs_variables_find_lost(const runs_variables *stored, const runs_variables *present)
+{
+    comparison c = {.stored = stored, .present = present};
+    char name[NAME_BYTES];
+
+    for (size_t i = 0; i < stored->list.count; i++) {
+        const char *const before = stored->list.items[i];
+
+        if (was_set(before) && !run_is_remembered_variable(before) && !matches(name_of(name, before), session_names) &&
+            !matches(name, personal_names) && !matches(name, volatile_names)) {
+            compare_one(&c, before, find_item(&present->list, before, i));
+        }
+    }
+    name_the_rest(&c);
     return c.difference;
 }
 

@@ -28,6 +28,9 @@ runs_variables runs_variables_describe(void);
 /* Equal environments have the same, whatever their order and their session. */
 uint64_t runs_variables_hash(const runs_variables *variables);
 runs_difference runs_variables_compare(const runs_variables *stored, const runs_variables *present);
+/* The same only for the parameters that the user had set for the stored run, and that a resume does not
+ * restore. */
+runs_difference runs_variables_find_lost(const runs_variables *stored, const runs_variables *present);
 
 /* Reads RUNDIR_VARIABLES. CAIRN_E_NOT_FOUND: there are none of the run with this id. The caller
  * frees the list in any case. */

@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# A program with named state keeps the descriptors, variables and options of its line, as others do.
+# shellcheck disable=SC2016 # the user's shell expands the lines
+# shellcheck source=tests/mpi/run/runs.bash
+. "$(dirname "$0")/runs.bash"
+
+# It behaves like ./sim, and also prints its steps to descriptor 3.
+mpicc -x c - -o "$room/named" -I "$top/include" -L "$build/src" -lcairnmpi "-Wl,-rpath,$build/src" <<'C' ||
+#include <cairn/mpi.h>
+#include <mpi.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+int main(int argc, char **argv)
+{
+    const char *seed = getenv("SEED") != NULL ? getenv("SEED") : "0";
+    static uint64_t step;
+    char name[32];
+
+    MPI_Init(&argc, &argv);
+    cairn_process *process = cairn_mpi_process();
+    cairn_mpi_check(cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &step, NULL));
+    cairn_mpi_check(cairn_mpi_restore(process, NULL));
+    do {
+        cairn_mpi_check(cairn_safepoint(process, step));
+        if (step++ == 0) {
+            sprintf(name, "starts-%s", seed);
+            FILE *starts = fopen(name, "a");
+            fprintf(starts, "%s\n", seed);
+            fclose(starts);
+            dprintf(argc > 1 ? 3 : -1, "first\n");
+        }
+        usleep(20000);
+        sprintf(name, "hold-%s", seed);
+    } while (lstat(name, &(struct stat){0}) == 0);
+    dprintf(argc > 1 ? 3 : -1, "last\n");
+    printf("result %s\n", seed);
+    return MPI_Finalize();
+}
+C
+    give_up "compiling"
+named=$(reachable "$room/named")
+"${as_user[@]}" "$named" >/dev/null </dev/null || skip "the user cannot load the library"
+
+section "3>file"
+line="SEED=1 cairn $named 3 3>third"
+stopped 1 "$line"
+typed "$line"
+expect_code 0 "$what"
+expect_case 1 "$out" 1
+[ "$(xargs <"$work/third")" = 'first last' ] || show=$work/third fail "$what: the file differs"
+
+section "cairn resume needs the variables of the line"
+stopped 1 "SEED=1 cairn mpirun -n 1 $named"
+for setting in '' SEED=2; do
+    typed "$setting cairn resume"
+    expect_code 2 "$what: $setting"
+    expect_text "$err" 'without the value that you gave it in .SEED' "$what: $setting"
+done
+typed 'OTHER=1 SEED=1 cairn resume'
+expect_case 1 "$out" 1
+rm "$work/starts-1"
+stopped 1 "SEED=1 cairn mpirun -n 1 $named"
+typed 'SEED=2 cairn resume --force'
+expect_text "$out" '^result 2$' "$what: --force"
+
+section "with --dir, another variable is refused, and the same line keeps its options"
+stopped 1 "SEED=1 cairn --dir cairn-named --interval 7h mpirun -n 1 $named"
+typed "SEED=2 cairn --dir cairn-named mpirun -n 1 $named"
+expect_code 2 "$what"
+expect_text "$err" 'differs from this command in .SEED' "$what"
+typed "SEED=1 cairn --dir cairn-named mpirun -n 1 $named"
+expect_case 1 "$out" 1
+expect_text "$work/cairn-named/invocation.json" 'interval=7h' "$what"
+report
