@@ -73,4 +73,9 @@ expect_text "$err" 'differs from this command in .SEED' "$what"
 typed "SEED=1 cairn --dir cairn-named mpirun -n 1 $named"
 expect_case 1 "$out" 1
 expect_text "$work/cairn-named/invocation.json" 'interval=7h' "$what"
+
+section "a rehearsal takes the launcher's line"
+typed "cairn rehearse --until 6 mpirun --oversubscribe -n 2 $(reachable "$jobs/heat") --size 16 --steps 10"
+expect_code 0 "$what"
+expect_text "$out" 'the restart is exact' "$what"
 report

@@ -3,6 +3,7 @@
 #include "command/cli/rehearse/rehearse.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/linked.h"
+#include "command/cli/run/named.h"
 #include "foundation/base/array.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
@@ -203,7 +204,7 @@ static bool takes_value(const cairn_usage *usage, const char *word)
     return strcmp(word, "-n") == 0 || strcmp(word, "-np") == 0;
 }
 
-static int read_options(rehearse_settings *settings, int argc, char **argv)
+static int read_options(rehearse_settings *settings, run_named_line *line, int argc, char **argv)
 {
     /* The help omits the options of `cairn run`. A -h after the command is the command's. */
     for (int i = 1; i < argc && argv[i][0] == '-' && strcmp(argv[i], "--") != 0;
@@ -228,6 +229,13 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
     if (optind == argc) {
         return REFUSE("the command is missing: cairn rehearse [OPTIONS] COMMAND [ARGS]");
     }
+    if (run_is_launcher(settings->run.run.job) && run_names_state(&settings->run)) {
+        const int taken = run_named_take_line(&settings->run, line);
+
+        if (taken != RUN_CONTINUE) {
+            return taken;
+        }
+    }
     settings->is_unmodified = is_unmodified(settings);
     settings->run.may_be_wrapper = strcmp(argv[optind - 1], "--") == 0 && !settings->run.transparent &&
                                    !settings->run.script && settings->ignore_lines == NULL &&
@@ -240,9 +248,10 @@ int cairn_cli_rehearse(int argc, char **argv)
     cairn_usage_row *const all = merge_rows();
     cairn_usage usage = cairn_rehearse_usage;
     rehearse_settings settings = {.run = run_default_settings(&usage), .at = NO_STEP, .until = NO_STEP};
+    run_named_line line = {};
 
     usage.rows = all;
-    int status = all != NULL ? read_options(&settings, argc, argv) : RUN_CONTINUE;
+    int status = all != NULL ? read_options(&settings, &line, argc, argv) : RUN_CONTINUE;
 
     if (status == RUN_CONTINUE) {
         choose_passed(&settings);
@@ -257,6 +266,7 @@ int cairn_cli_rehearse(int argc, char **argv)
     regfree(&settings.ignored_lines);
     cairn_strings_free(&settings.passed);
     cairn_strings_free(&settings.run.given);
+    run_named_free_line(&line);
     free(all);
     return status;
 }

@@ -85,10 +85,10 @@ static int take(run_settings *settings, const char *option, const char *value)
     return run_take_option(settings, run_find_option(option), value);
 }
 
-static int start_call(run_settings *settings, const cairn_call *call)
+static int take_call(run_settings *settings, run_named_line *line)
 {
+    const cairn_call *const call = &line->call;
     const char *const count = cairn_call_value(call, OPTION_COUNT, CAIRN_ANY_PROGRAM);
-    cairn_pack others = {};
     int status = RUN_CONTINUE;
 
     if (call->program_count != 1 || call->configuration != NULL) {
@@ -97,37 +97,30 @@ static int start_call(run_settings *settings, const cairn_call *call)
     if (count == NULL && implies_count(call)) {
         return refuse(settings->run.job, "give the launcher the number of ranks with -n");
     }
-    join_others(&others, call);
+    join_others(&line->others, call);
     if (count != NULL) {
         status = take(settings, "processes", count);
     }
     if (status == RUN_CONTINUE && call->dialect->is_srun) {
         status = take(settings, "launcher", "srun");
     }
-    if (status == RUN_CONTINUE && others.bytes > 0) {
-        status = take(settings, call->dialect->is_srun ? "srun-args" : "mpirun-args", cairn_shell_text(&others));
+    if (status == RUN_CONTINUE && line->others.bytes > 0) {
+        status = take(settings, call->dialect->is_srun ? "srun-args" : "mpirun-args", cairn_shell_text(&line->others));
     }
     settings->run.job = (const char *const *)call->programs[0].items;
-    if (status == RUN_CONTINUE) {
-        status = run_start(settings);
-    }
-    free(others.data);
     return status;
 }
 
-int run_start_named(run_settings *settings)
+int run_named_take_line(run_settings *settings, run_named_line *line)
 {
     const char *const *const job = settings->run.job;
-    cairn_call call = {};
     cairn_error error = {};
 
     if (settings->transparent || settings->script) {
         return refuse(job, "leave out --transparent and --script");
     }
     if (!run_is_launcher(job)) {
-        const int status = settings->run.ranks == 0 ? take(settings, "processes", "1") : RUN_CONTINUE;
-
-        return status == RUN_CONTINUE ? run_start(settings) : status;
+        return settings->run.ranks == 0 ? take(settings, "processes", "1") : RUN_CONTINUE;
     }
     if (!cairn_is_launcher_name(cairn_path_base(job[0]))) {
         return refuse(job, "put variables, and commands such as `time`, before the word cairn");
@@ -135,8 +128,23 @@ int run_start_named(run_settings *settings)
     if (settings->run.ranks > 0 || settings->mpirun_args != NULL || settings->srun_args != NULL) {
         return refuse(job, "give the number of ranks and the launcher's options only to the launcher");
     }
-    const int status = parse(&call, job, &error) ? start_call(settings, &call) : refuse(job, error.text);
+    return parse(&line->call, job, &error) ? take_call(settings, line) : refuse(job, error.text);
+}
 
-    cairn_call_free(&call);
+void run_named_free_line(run_named_line *line)
+{
+    cairn_call_free(&line->call);
+    free(line->others.data);
+}
+
+int run_start_named(run_settings *settings)
+{
+    run_named_line line = {};
+    int status = run_named_take_line(settings, &line);
+
+    if (status == RUN_CONTINUE) {
+        status = run_start(settings);
+    }
+    run_named_free_line(&line);
     return status;
 }
