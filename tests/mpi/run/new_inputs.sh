@@ -28,4 +28,19 @@ row 'cat in/* >/dev/null; ./sim 1' 'in/case1 in/case2' 'in/notes.txt in/.hidden 
 row 'cat in/*/x.dat >/dev/null; ./sim 1' 'in/a/x.dat in/b/x.dat' 'in/a/plot.png in/plots/x.png' in/c/x.dat
 row 'cat */x.dat >/dev/null; ./sim 1' 'a/x.dat' 'plots/x.png TODO' b/x.dat
 row 'set -- in/*.dat; ./sim 1; cat "$@" >/dev/null' 'in/1.dat in/2.dat' 'in/0.png' in/3.dat
+
+# python_row LINE STATUS: the script reads a.txt and b.txt, and a note is saved beside it.
+python_row() {
+    section "Python: $1"
+    create a.txt b.txt
+    printf '%s\n' 'import glob, os' "[open(name).read() for name in $1]" 'os.system("./sim 1")' >"$work/job.py"
+    stopped 1 'cairn /usr/bin/python3 job.py'
+    create notes.txt
+    typed 'cairn /usr/bin/python3 job.py'
+    expect_code "$2" "$what"
+}
+
+[ -x /usr/bin/python3 ] || { left_out "Python: it is not installed" && report; }
+python_row "('a.txt', \"b.txt\")" 0
+python_row "glob.glob('*.txt')" 2
 report

@@ -9,7 +9,8 @@
 
 #include <unistd.h>
 
-#define OF_WORKDIR "./"
+#define OF_WORKDIR   "./"
+#define SCRIPT_BYTES ((size_t)1 << 20)
 
 const char *cairn_listing_name(const cairn_input_notes *notes, const char *path, char buffer[static CAIRN_PATH_BYTES])
 {
@@ -127,10 +128,23 @@ static bool has_kind(const cairn_strings *kinds, const char *suffix)
     return false;
 }
 
+static bool is_quoted_in(const cairn_pack *code, const char *entry)
+{
+    char quoted[CAIRN_PATH_BYTES];
+    bool is_found = false;
+
+    for (const char *quote = "'\""; *quote != '\0' && code->bytes > 0 && !is_found; quote++) {
+        (void)cairn_path_format(quoted, NULL, "%c%s%c", *quote, entry, *quote);
+        is_found = memmem(code->data, code->bytes, quoted, strlen(quoted)) != NULL;
+    }
+    return is_found;
+}
+
 /* Adds the suffixes of the data that the job has read after this listing. Python lists the directory
- * of its script for each import, so a single file there does not show that the job has chosen by it. */
+ * of its script for each import, so neither a single file there nor one that the script names shows that
+ * the job has chosen by it. `python` is NULL without such a script. */
 static void find_kinds(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present,
-                       bool is_for_imports, cairn_strings *kinds)
+                       const cairn_pack *python, cairn_strings *kinds)
 {
     char name[CAIRN_PATH_BYTES];
     cairn_strings seen = {0};
@@ -142,7 +156,11 @@ static void find_kinds(const cairn_input_list *list, const cairn_input_note *row
             !is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), row->origin.time_ns)) {
             continue;
         }
-        cairn_strings_add(is_for_imports && !has_kind(&seen, suffix) ? &seen : kinds, "%s", suffix);
+        if (python == NULL) {
+            cairn_strings_add(kinds, "%s", suffix);
+        } else if (!is_quoted_in(python, present->names[i])) {
+            cairn_strings_add(has_kind(&seen, suffix) ? kinds : &seen, "%s", suffix);
+        }
     }
     cairn_strings_free(&seen);
 }
@@ -214,17 +232,29 @@ static char *find_in_new_case(const cairn_input_list *list, const cairn_input_no
     return NULL;
 }
 
-static bool has_python(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present)
+/* Appends the text of each Python file that the job has read in this directory. Returns whether there is one. */
+static bool read_python(const cairn_input_list *list, const cairn_input_note *row, const char *path,
+                        const cairn_names *present, cairn_pack *code)
 {
     char name[CAIRN_PATH_BYTES];
+    bool has = false;
 
     for (size_t i = 0; i < present->count; i++) {
-        if (strcmp(suffix_of(present->names[i]), ".py") == 0 &&
-            is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), 0)) {
-            return true;
+        char *text = NULL;
+        size_t bytes = 0;
+
+        if (strcmp(suffix_of(present->names[i]), ".py") != 0 ||
+            !is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), 0)) {
+            continue;
         }
+        has = true;
+        if (cairn_file_read(cairn_path_join(name, path, present->names[i]), SCRIPT_BYTES, &text, &bytes, NULL) ==
+            CAIRN_OK) {
+            cairn_pack_bytes(code, text, bytes);
+        }
+        free(text);
     }
-    return false;
+    return has;
 }
 
 char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_input_list *list,
@@ -234,13 +264,15 @@ char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_i
     cairn_names present = {0};
     cairn_strings kinds = {0};
     cairn_strings listed = {0};
+    cairn_pack python = {0};
     char *found = NULL;
 
     (void)cairn_dir_list(path, NULL, &present, NULL);
-    const bool is_for_imports = has_python(list, row, &present);
+    const bool is_for_imports = read_python(list, row, path, &present, &python);
     const bool has_copy = cairn_listing_recall(notes, row, &listed);
 
-    find_kinds(list, row, &present, is_for_imports, &kinds);
+    find_kinds(list, row, &present, is_for_imports ? &python : NULL, &kinds);
+    free(python.data);
     if (has_copy && kinds.count == 0) {
         add_only_kind(row, &listed, &kinds);
     }
