@@ -80,6 +80,8 @@ for changed in 'DB_PASSWORD=hunter3 LC_ALL=C' 'DB_PASSWORD=hunter2 LC_ALL=POSIX'
     expect_text "$err" 'in .(DB_PASSWORD|LC_ALL)\.' "$what: $changed"
     expect_no_text "$err" hunter "$what: $changed"
 done
+typed 'DB_PASSWORD=hunter2 LC_ALL=C FI_RATE=2 cairn ./sim 1'
+expect_text "$err" 'differs from this command in .FI_RATE' "$what"
 stopped 2 'cairn ./sim 2; DISPLAY=:7 cairn ./sim 2' LC_TIME=C SITE_SECRET=a
 expect_text "$err" 'differs from this command in .DISPLAY' "$what"
 typed 'cairn ./sim 2' LC_TIME=POSIX SITE_SECRET=b LANG=POSIX DISPLAY=:8

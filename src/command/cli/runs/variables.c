@@ -37,7 +37,7 @@ static const char *const ignored[] = {
     "CONDA_SHLVL CONDA_PREFIX_[0-9]* APPTAINER_* SINGULARITY_* ENROOT_* "
     "SYSTEMD_* INVOCATION_ID JOURNAL_STREAM MANAGERPID MEMORY_PRESSURE_*",
     /* The settings of Cairn and of its transport. */
-    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_* FI_* UCX_*",
+    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_*",
 };
 
 /* A session sets these by itself, so only a change within one session is the user's. */
@@ -57,10 +57,11 @@ static const char session_names[] =
     "K8S_* *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
     "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT";
 
-/* A session may bring these along, as ssh does with the locale and a pod with renewed credentials.
- * They are the user's if they were set after the session had begun. */
+/* A session may bring these along, as ssh does with the locale, a pod with renewed credentials, and a
+ * site with the settings of its network. They are the user's if they were set after the session had begun. */
 static const char personal_names[] =
-    "LC_* *PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN";
+    "LC_* *PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN "
+    "FI_* UCX_*";
 
 /* A new session changes these, but a user may also do so to get another result. */
 static const char volatile_names[] =
