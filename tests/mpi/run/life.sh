@@ -67,7 +67,7 @@ expect_text "$err" "resume it with: $cairn resume " "other arguments"
 
 what="resume on other ranks, and finish"
 last=$((10#$(committed "$dir")))
-run "$cairn" resume -n 3
+run "$cairn" resume -n 3 --force # without the variables that have slowed it down
 answers 400 "$last"
 status_has '"state": "finished"' '"ranks": 3' '"cause": ".*signal 9'
 run "$cairn" resume

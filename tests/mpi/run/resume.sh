@@ -50,7 +50,8 @@ with_input() {
 
 what="options, variables, directory and input come back"
 echo first >input
-with_input input env PATH="$room/tools:$PATH" OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m CAIRN_TOKEN=secret KEY=secret \
+with_input input env PATH="$room/tools:$PATH" OMP_NUM_THREADS=3 CAIRN_LOST_AFTER=2m CAIRN_TOKEN=secret \
+    API_KEY=secret \
     "$cairn" run --named-state -np 3 --interval 1h30m --keep 5 --trace --kill 1@1h --start-over -- solver 'a b' $'\xff'
 launches 'CAIRN_KILL=0:1@3[56].*' CAIRN_INTERVAL=1h30m CAIRN_LOST_AFTER=2m
 id=$(grep '^CAIRN_RUN=' "$out")

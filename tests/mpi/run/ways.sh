@@ -7,6 +7,7 @@
 # shellcheck source=tests/mpi/run/ways/programs.bash
 . "$(dirname "$0")/ways/programs.bash"
 gate=$room/gate series=$work/series.txt
+exec 3>&- # ctest leaves its log there, and a named program without a launcher would be saved whole
 
 compile_series "$room/installed" "$work" >"$said" 2>&1 || show=$said give_up "compiling"
 export PATH=$room/installed/bin:$PATH

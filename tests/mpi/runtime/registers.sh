@@ -41,5 +41,5 @@ rm -rf "$room/dir"
 run "$cairn" run --quiet -n 2 --dir "$room/dir" -- \
     env LD_PRELOAD="$tools/preload_upper.so" "$tools/program_registers" stop
 expect_code 85 "a stop"
-expect_text "$out" '^registers: 0 failures$' "a stop"
+expect_text "$err" '^registers: 0 failures$' "a stop" # what a stopped program prints goes there
 report

@@ -408,6 +408,9 @@ static int check_named_resume(const runs_choice *c)
     runs_variables stored = {0};
     runs_difference difference = {0};
 
+    if (c->settings->run.take_over <= 0 && cairn_rundir_is_held(c->dir, true, NULL)) {
+        return RUN_CONTINUE; /* the supervisor refuses that */
+    }
     if (cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && !record->finished && record->transparent == 0 &&
         runs_variables_read(c->dir, record->run, &stored, NULL) == CAIRN_OK) {
         difference = runs_variables_find_lost(&stored, &c->command.variables);
