@@ -26,7 +26,7 @@ row() {
 
 row 'cat in/* >/dev/null; ./sim 1' 'in/case1 in/case2' 'in/notes.txt in/.hidden README' in/case3
 row 'cat in/*/x.dat >/dev/null; ./sim 1' 'in/a/x.dat in/b/x.dat' 'in/a/plot.png in/plots/x.png' in/c/x.dat
-row 'cat */x.dat >/dev/null; ./sim 1' 'a/x.dat' 'plots/x.png TODO' b/x.dat
+row 'cat */x.dat >/dev/null; ./sim 1' 'a/x.dat' 'plots/x.png README' b/x.dat
 row 'set -- in/*.dat; ./sim 1; cat "$@" >/dev/null' 'in/1.dat in/2.dat' 'in/0.png' in/3.dat
 
 # python_row LINE STATUS: the script reads a.txt and b.txt, and a note is saved beside it.
