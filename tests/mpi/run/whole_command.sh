@@ -87,6 +87,17 @@ expect_text "$err" 'differs from this command in .DISPLAY' "$what"
 typed 'cairn ./sim 2' LC_TIME=POSIX SITE_SECRET=b LANG=POSIX DISPLAY=:8
 expect_case 2 "$out" 1
 
+section "a batch system's variable counts if the user changes it outside a job"
+stopped 1 'for n in 1 2; do SLURM_PROCID=$n cairn ./sim 1; done'
+expect_text "$err" 'differs from this command in .SLURM_PROCID' "$what"
+typed 'cairn ./sim 1' SLURM_CONF=/of/this/login
+expect_case 1 "$out" 1
+
+section "a run in a DIR that has the name of an option's value"
+stopped 1 'cairn --dir cairn-node mpirun --map-by node -n 1 ./sim 1'
+typed 'cairn resume cairn-node'
+expect_case 1 "$out" 1
+
 section "a repeated line keeps its options, and their hook moves with the directory"
 mkdir -m 777 "$work/case" && cp -p "$work/sim" "$work/case" && ln -s ../starts-1 "$work/case/starts-1"
 printf '#!/bin/sh\necho "$0" >>%s/calls\n' "$work" >"$work/case/hook" && chmod 755 "$work/case/hook"

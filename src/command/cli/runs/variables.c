@@ -108,6 +108,13 @@ static bool is_port_of_service(const char *name)
     return getenv(host) != NULL;
 }
 
+/* In a job these are the batch system's. Elsewhere a user sets them to try a program that reads them. */
+static bool is_of_batch_system(const char *variable)
+{
+    return cairn_scheduler_is_of_job(variable) || (cairn_scheduler_is_seen_by_mpi(variable) &&
+                                                   (!cairn_starts_with(variable, "FLUX_") || getenv("FLUX_URI") != NULL));
+}
+
 static bool is_ignored(const char *name, const char *variable)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(ignored); i++) {
@@ -120,8 +127,7 @@ static bool is_ignored(const char *name, const char *variable)
         (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
         return true;
     }
-    return is_port_of_service(name) || cairn_scheduler_is_of_job(variable) ||
-           (cairn_scheduler_is_seen_by_mpi(variable) && (!matches(name, "FLUX_*") || getenv("FLUX_URI") != NULL));
+    return is_port_of_service(name) || (is_of_batch_system(variable) && cairn_in_batch_job());
 }
 
 /* ---------------------------------------------------------------- values */
@@ -269,6 +275,11 @@ static cairn_likeness judge(const comparison *c, const char *name, const char *b
     const bool is_same_session = c->stored->session == c->present->session;
     const bool is_same_job = c->present->job != 0 && c->stored->job == c->present->job;
 
+    if (is_of_batch_system(before != NULL ? before : now)) {
+        const bool is_in_job = c->stored->job != 0 || c->present->job != 0;
+
+        return is_same_session && !is_in_job && c->stored->has_all != 0 ? RUNS_DOUBTFUL : RUNS_SAME;
+    }
     if (matches(name, session_names)) {
         return is_same_session && c->stored->has_all != 0 ? RUNS_DOUBTFUL : RUNS_SAME;
     }
@@ -375,7 +386,7 @@ runs_difference runs_variables_find_lost(const runs_variables *stored, const run
         const char *const before = stored->list.items[i];
 
         if (was_set(before) && !run_is_remembered_variable(before) && !matches(name_of(name, before), session_names) &&
-            !matches(name, personal_names) && !matches(name, volatile_names)) {
+            !matches(name, personal_names) && !matches(name, volatile_names) && !is_of_batch_system(before)) {
             compare_one(&c, before, find_item(&present->list, before, i));
         }
     }
