@@ -23,7 +23,12 @@ bool cairn_gpu_is_given_by(const char *variable)
             return false;
         }
     }
-    return cairn_selects_devices(variable) || cairn_scheduler_lists(cairn_scheduler_current()->gpus, variable);
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        if (cairn_scheduler_lists((*system)->gpus, variable) && *system == cairn_scheduler_current()) {
+            return true;
+        }
+    }
+    return cairn_selects_devices(variable);
 }
 
 static bool is_gpu_option(const char *word)

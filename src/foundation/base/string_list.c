@@ -33,11 +33,40 @@ void cairn_strings_free(cairn_strings *list)
     *list = (cairn_strings){0};
 }
 
+static int compare_names(const char *a, const char *b)
+{
+    const size_t a_length = strcspn(a, "=");
+    const size_t b_length = strcspn(b, "=");
+    const int order = memcmp(a, b, a_length < b_length ? a_length : b_length);
+
+    return order != 0 ? order : (a_length > b_length) - (a_length < b_length);
+}
+
 static bool has_name(const char *item, const char *name)
 {
-    const size_t length = strcspn(name, "=");
+    return compare_names(item, name) == 0;
+}
 
-    return strcspn(item, "=") == length && strncmp(item, name, length) == 0;
+static int by_name(const void *left, const void *right)
+{
+    return compare_names(*(const char *const *)left, *(const char *const *)right);
+}
+
+void cairn_strings_sort(cairn_strings *list)
+{
+    if (list->count > 0) {
+        qsort((void *)list->items, list->count, sizeof *list->items, by_name);
+    }
+}
+
+const char *cairn_strings_search(const cairn_strings *sorted, const char *name)
+{
+    char *const *const found = sorted->count > 0
+                                   ? (char *const *)bsearch((const void *)&name, (const void *)sorted->items,
+                                                            sorted->count, sizeof *sorted->items, by_name)
+                                   : NULL;
+
+    return found != NULL ? *found : NULL;
 }
 
 const char *cairn_strings_find(const cairn_strings *list, const char *name)

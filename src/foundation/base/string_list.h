@@ -22,6 +22,9 @@ void cairn_strings_free(cairn_strings *list);
 /* For lists of "NAME" and "NAME=VALUE". The name that is passed may have either form too. */
 /* Returns the first such item, or NULL. */
 const char *cairn_strings_find(const cairn_strings *list, const char *name);
+/* Sorts by names. cairn_strings_search then finds an item in logarithmic time. */
+void cairn_strings_sort(cairn_strings *list);
+const char *cairn_strings_search(const cairn_strings *sorted, const char *name);
 void cairn_strings_remove(cairn_strings *list, const char *name);
 /* Replaces the items of this name by one with the formatted value. */
 void cairn_strings_vset(cairn_strings *list, const char *name, const char *format, va_list arguments)

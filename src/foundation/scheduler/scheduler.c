@@ -93,9 +93,15 @@ const char *cairn_scheduler_allocation_name(void)
     return cairn_scheduler_getenv(lists_hosts ? SCHEDULER_HOSTS : SCHEDULER_JOB_ID);
 }
 
+/* Callers ask this of every variable, and finding the present system searches them all. */
 bool cairn_scheduler_is_of_job(const char *variable)
 {
-    return has_prefix_in(variable, cairn_scheduler_current()->of_job);
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        if (has_prefix_in(variable, (*system)->of_job) && *system == cairn_scheduler_current()) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool cairn_scheduler_lists(const char *const *names, const char *variable)

@@ -66,19 +66,21 @@ runs_session runs_session_find(void)
     runs_session session = {.id = identify(job),
                             .has_script = job != NULL && first != getpid() && runs_script_of(first, job)};
 
-    session.environment = cairn_proc_read(first, "environ", &session.bytes);
+    size_t bytes = 0;
+    char *const text = cairn_proc_read(first, "environ", &bytes);
+
+    session.environment.has_failed = text == NULL;
+    for (size_t at = 0; text != NULL && at < bytes; at += strlen(text + at) + 1) {
+        cairn_strings_add(&session.environment, "%s", text + at);
+    }
+    cairn_strings_sort(&session.environment);
+    free(text);
     return session;
 }
 
 bool runs_session_has_inherited(const runs_session *session, const char *variable)
 {
-    if (session->environment == NULL) {
-        return true;
-    }
-    for (size_t at = 0; at < session->bytes; at += strlen(session->environment + at) + 1) {
-        if (strcmp(session->environment + at, variable) == 0) {
-            return true;
-        }
-    }
-    return false;
+    const char *const inherited = cairn_strings_search(&session->environment, variable);
+
+    return session->environment.has_failed || (inherited != NULL && strcmp(inherited, variable) == 0);
 }

@@ -3,15 +3,16 @@
 #ifndef CAIRN_CLI_RUNS_SESSION_H
 #define CAIRN_CLI_RUNS_SESSION_H
 
+#include "foundation/base/string_list.h"
+
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 typedef struct runs_session {
-    uint64_t id;       /* at most INT64_MAX */
-    bool has_script;   /* that ancestor runs the batch system's copy of the job's script */
-    char *environment; /* with which it has begun, or NULL; the caller frees it */
-    size_t bytes;
+    uint64_t id;     /* at most INT64_MAX */
+    bool has_script; /* that ancestor runs the batch system's copy of the job's script */
+    /* The variables with which it has begun, sorted. It has failed if they are unknown. The caller frees it. */
+    cairn_strings environment;
 } runs_session;
 
 runs_session runs_session_find(void);

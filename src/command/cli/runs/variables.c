@@ -24,6 +24,7 @@
 #define NAME_BYTES 128
 #define SUM_DIGITS ((size_t)8)
 #define NAMED_MAX  3
+#define PLACES     4
 
 /* These change within a session without the user's doing, or a resumed run takes them anew. A name
  * here is never seen to differ, so no pattern may cover a likely parameter of a program. */
@@ -72,6 +73,14 @@ static const char volatile_names[] =
 static const char activation_names[] =
     "CONDA_PREFIX CONDA_DEFAULT_ENV VIRTUAL_ENV PIXI_ENVIRONMENT_NAME LOADEDMODULES SPACK_ENV SPACK_LOADED_HASHES";
 
+/* What the description of each variable needs of the others. getenv would search them all each time. */
+typedef struct surroundings {
+    cairn_strings all; /* sorted */
+    const char *excluded, *cpus;
+    const char *places[PLACES];
+    char host[CAIRN_HOST_NAME_BYTES];
+} surroundings;
+
 static bool matches(const char *name, const char *patterns)
 {
     char pattern[NAME_BYTES];
@@ -97,7 +106,7 @@ static const char *name_of(char name[NAME_BYTES], const char *variable)
 }
 
 /* Kubernetes gives a pod NAME_PORT and NAME_SERVICE_HOST for each existing service. */
-static bool is_port_of_service(const char *name)
+static bool is_port_of_service(const surroundings *around, const char *name)
 {
     char host[NAME_BYTES + sizeof "SERVICE_HOST"];
 
@@ -105,17 +114,18 @@ static bool is_port_of_service(const char *name)
         return false;
     }
     (void)snprintf(host, sizeof host, "%.*sSERVICE_HOST", (int)(strlen(name) - strlen("PORT")), name);
-    return getenv(host) != NULL;
+    return cairn_strings_search(&around->all, host) != NULL;
 }
 
 /* In a job these are the batch system's. Elsewhere a user sets them to try a program that reads them. */
 static bool is_of_batch_system(const char *variable)
 {
-    return cairn_scheduler_is_of_job(variable) || (cairn_scheduler_is_seen_by_mpi(variable) &&
-                                                   (!cairn_starts_with(variable, "FLUX_") || getenv("FLUX_URI") != NULL));
+    return cairn_scheduler_is_of_job(variable) ||
+           (cairn_scheduler_is_seen_by_mpi(variable) &&
+            (!cairn_starts_with(variable, "FLUX_") || getenv("FLUX_URI") != NULL));
 }
 
-static bool is_ignored(const char *name, const char *variable)
+static bool is_ignored(const surroundings *around, const char *name, const char *variable)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(ignored); i++) {
         if (matches(name, ignored[i])) {
@@ -127,7 +137,8 @@ static bool is_ignored(const char *name, const char *variable)
         (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
         return true;
     }
-    return is_port_of_service(name) || (is_of_batch_system(variable) && cairn_in_batch_job());
+    return matches(name, around->excluded) || is_port_of_service(around, name) ||
+           (is_of_batch_system(variable) && cairn_in_batch_job());
 }
 
 /* ---------------------------------------------------------------- values */
@@ -139,17 +150,15 @@ static bool begins_with_word(const char *text, const char *word)
 }
 
 /* Writes a path or a list of paths with a mark for each part that depends on the job's place. */
-static void mask_places(cairn_pack *text, const char *value, const char *host)
+static void mask_places(cairn_pack *text, const char *value, const char *const places[static PLACES])
 {
-    const char *const places[] = {getenv("PWD"), getenv("TMPDIR"), cairn_scheduler_getenv(SCHEDULER_JOB_ID), host};
-
     for (const char *at = value; *at != '\0';) {
-        size_t i = at == value || !isalnum((unsigned char)at[-1]) ? 0 : CAIRN_COUNT_OF(places);
+        size_t i = at == value || !isalnum((unsigned char)at[-1]) ? 0 : PLACES;
 
-        while (i < CAIRN_COUNT_OF(places) && !begins_with_word(at, places[i])) {
+        while (i < PLACES && !begins_with_word(at, places[i])) {
             i++;
         }
-        if (i < CAIRN_COUNT_OF(places)) {
+        if (i < PLACES) {
             cairn_pack_printf(text, "\1%zu", i);
             at += strlen(places[i]);
         } else {
@@ -179,18 +188,19 @@ static uint32_t sum_of(const char *text)
     return (uint32_t)cairn_digest_of(text, strlen(text)).low;
 }
 
-static uint32_t portable_sum_of(const char *name, const char *value, const char *host)
+static uint32_t portable_sum_of(const char *name, const char *value, const surroundings *around)
 {
-    const char *const cpus = cairn_scheduler_getenv(SCHEDULER_CPUS_PER_TASK);
+    const char *const cpus = around->cpus;
     cairn_pack text = {0};
 
-    if (strcmp(value, host) == 0 || (matches(name, "*_NUM_THREADS") && cpus != NULL && strcmp(value, cpus) == 0)) {
+    if (strcmp(value, around->host) == 0 ||
+        (matches(name, "*_NUM_THREADS") && cpus != NULL && strcmp(value, cpus) == 0)) {
         return 0;
     }
     if (value[0] != '/') {
         return sum_of(value);
     }
-    mask_places(&text, value, host);
+    mask_places(&text, value, around->places);
     const uint32_t sum = sum_of(cairn_pack_string(&text) != NULL ? (const char *)text.data : value);
 
     free(text.data);
@@ -200,21 +210,27 @@ static uint32_t portable_sum_of(const char *name, const char *value, const char 
 runs_variables runs_variables_describe(void)
 {
     const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
-    const runs_session session = runs_session_find();
+    runs_session session = runs_session_find();
     runs_variables variables = {.session = session.id,
                                 .job = job != NULL ? sum_of(job) + UINT64_C(1) : 0,
                                 .has_script = session.has_script,
                                 .has_all = 1};
-    char host[CAIRN_HOST_NAME_BYTES];
+    surroundings around = {.excluded = cairn_config_text(CONFIG_IGNORE_VARIABLES),
+                           .cpus = cairn_scheduler_getenv(SCHEDULER_CPUS_PER_TASK),
+                           .places = {getenv("PWD"), getenv("TMPDIR"), job, around.host}};
     char name[NAME_BYTES];
 
-    (void)cairn_host_name(host);
+    (void)cairn_host_name(around.host);
     for (char **variable = environ; variable != NULL && *variable != NULL; variable++) {
+        cairn_strings_add(&around.all, "%s", *variable);
+    }
+    cairn_strings_sort(&around.all);
+    variables.list.has_failed = around.all.has_failed;
+    for (char **variable = around.all.items; variable != NULL && *variable != NULL; variable++) {
         const char *value = strchr(*variable, '=');
         cairn_pack entries = {0};
 
-        if (value == NULL || is_ignored(name_of(name, *variable), *variable) ||
-            matches(name, cairn_config_text(CONFIG_IGNORE_VARIABLES))) {
+        if (value == NULL || is_ignored(&around, name_of(name, *variable), *variable)) {
             continue;
         }
         value++;
@@ -223,11 +239,12 @@ runs_variables runs_variables_describe(void)
             value = cairn_pack_string(&entries) != NULL ? (const char *)entries.data : value;
         }
         cairn_strings_add(&variables.list, "%s=%08" PRIx32 "%08" PRIx32 "%c", name, sum_of(value),
-                          portable_sum_of(name, value, host),
+                          portable_sum_of(name, value, &around),
                           runs_session_has_inherited(&session, *variable) ? 'i' : 's');
         free(entries.data);
     }
-    free(session.environment);
+    cairn_strings_free(&around.all);
+    cairn_strings_free(&session.environment);
     return variables;
 }
 
@@ -264,6 +281,7 @@ static bool was_set(const char *item)
 
 typedef struct comparison {
     const runs_variables *stored, *present;
+    const char *excluded;
     runs_difference difference;
     size_t count;                /* of the variables that have its likeness */
     char activation[NAME_BYTES]; /* one of activation_names that differs, or "" */
@@ -318,8 +336,7 @@ static void compare_one(comparison *c, const char *before, const char *now)
     runs_difference *const difference = &c->difference;
     char name[NAME_BYTES];
 
-    if (is_equal(before, now) ||
-        matches(name_of(name, now != NULL ? now : before), cairn_config_text(CONFIG_IGNORE_VARIABLES))) {
+    if (is_equal(before, now) || matches(name_of(name, now != NULL ? now : before), c->excluded)) {
         return;
     }
     const cairn_likeness likeness = judge(c, name, before, now);
@@ -342,14 +359,6 @@ static void compare_one(comparison *c, const char *before, const char *now)
     }
 }
 
-/* Two environments mostly have the same order. */
-static const char *find_item(const cairn_strings *list, const char *item, size_t likely)
-{
-    return likely < list->count && strncmp(list->items[likely], item, strcspn(item, "=") + 1) == 0
-               ? list->items[likely]
-               : cairn_strings_find(list, item);
-}
-
 static void name_the_rest(comparison *c)
 {
     if (c->count > NAMED_MAX) {
@@ -359,13 +368,13 @@ static void name_the_rest(comparison *c)
 
 runs_difference runs_variables_compare(const runs_variables *stored, const runs_variables *present)
 {
-    comparison c = {.stored = stored, .present = present};
+    comparison c = {.stored = stored, .present = present, .excluded = cairn_config_text(CONFIG_IGNORE_VARIABLES)};
 
     for (size_t i = 0; i < present->list.count; i++) {
-        compare_one(&c, find_item(&stored->list, present->list.items[i], i), present->list.items[i]);
+        compare_one(&c, cairn_strings_search(&stored->list, present->list.items[i]), present->list.items[i]);
     }
     for (size_t i = 0; i < stored->list.count; i++) {
-        if (find_item(&present->list, stored->list.items[i], i) == NULL) {
+        if (cairn_strings_search(&present->list, stored->list.items[i]) == NULL) {
             compare_one(&c, stored->list.items[i], NULL);
         }
     }
@@ -379,7 +388,7 @@ runs_difference runs_variables_compare(const runs_variables *stored, const runs_
 
 runs_difference runs_variables_find_lost(const runs_variables *stored, const runs_variables *present)
 {
-    comparison c = {.stored = stored, .present = present};
+    comparison c = {.stored = stored, .present = present, .excluded = cairn_config_text(CONFIG_IGNORE_VARIABLES)};
     char name[NAME_BYTES];
 
     for (size_t i = 0; i < stored->list.count; i++) {
@@ -387,7 +396,7 @@ runs_difference runs_variables_find_lost(const runs_variables *stored, const run
 
         if (was_set(before) && !run_is_remembered_variable(before) && !matches(name_of(name, before), session_names) &&
             !matches(name, personal_names) && !matches(name, volatile_names) && !is_of_batch_system(before)) {
-            compare_one(&c, before, find_item(&present->list, before, i));
+            compare_one(&c, before, cairn_strings_search(&present->list, before));
         }
     }
     name_the_rest(&c);
@@ -418,6 +427,7 @@ cairn_status runs_variables_read(const char *dir, const char *run, runs_variable
     const bool is_of_run = stored.run != NULL && strcmp(stored.run, run) == 0;
 
     free(stored.run);
+    cairn_strings_sort(&stored.variables);
     *variables = (runs_variables){stored.variables, stored.session, stored.job, stored.has_script, stored.has_all};
     if (status != CAIRN_OK) {
         return status;

@@ -16,7 +16,7 @@ typedef struct runs_difference {
 } runs_difference;
 
 typedef struct runs_variables {
-    cairn_strings list;  /* "NAME=" and what variables.c says about the value */
+    cairn_strings list;  /* "NAME=" and what variables.c says about the value; sorted */
     uint64_t session;    /* identifies it */
     uint64_t job;        /* identifies the batch job, through all its starts; 0: there is none */
     uint64_t has_script; /* 1: the session has begun with that job's script */

@@ -39,7 +39,7 @@ static bool is_exported(const cairn_launch_plan *plan, const cairn_command *comm
 static bool is_default(const char *variable)
 {
     return cairn_starts_with(variable, "OMPI_") || cairn_starts_with(variable, "PWD=") ||
-           (cairn_in_batch_job() && (cairn_scheduler_is_of_job(variable) || cairn_starts_with(variable, "TMPDIR=")));
+           ((cairn_scheduler_is_of_job(variable) || cairn_starts_with(variable, "TMPDIR=")) && cairn_in_batch_job());
 }
 
 cairn_status cairn_exports_write(const cairn_launch_plan *plan, cairn_command *command, char path[CAIRN_PATH_BYTES],

@@ -45,6 +45,7 @@ static bool is_cairns(const char *variable)
 void cairn_renewal_record(cairn_step_task *allocation)
 {
     const char *const submission = cairn_config_text(CONFIG_SUBMISSION);
+    const bool is_in_job = cairn_in_batch_job();
 
     for (char **at = environ; *at != NULL; at++) {
         const bool is_of_job = cairn_scheduler_is_of_job(*at);
@@ -52,7 +53,7 @@ void cairn_renewal_record(cairn_step_task *allocation)
         if (is_of_job) {
             cairn_task_add(allocation, TASK_VARIABLE, "%s", *at);
         }
-        if (cairn_in_batch_job() && (!is_of_job || is_end_time(*at)) && !is_cairns(*at) && strchr(*at, '=') != NULL) {
+        if (is_in_job && (!is_of_job || is_end_time(*at)) && !is_cairns(*at) && strchr(*at, '=') != NULL) {
             cairn_task_add(allocation, TASK_OTHER_VARIABLE, "%s", *at);
         }
     }
