@@ -16,6 +16,7 @@
 #include "rank/runtime/allowance.h"
 #include "rank/runtime/messages/flow.h"
 #include "rank/runtime/modules.h"
+#include "rank/runtime/proxy.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
 
@@ -172,7 +173,9 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
     /* Invalid values are refused below, when there are ranks to agree with. */
     bool vectors = cairn_config_equals(CONFIG_CLOCK, "vector");
     double spares = cairn_config_number(CONFIG_SPARES, 0);
-    cairn_link_options options = {.vectors = vectors, .spares = (uint32_t)spares};
+    cairn_link_options options = {.vectors = vectors,
+                                  .spares = (uint32_t)spares,
+                                  .is_alone = cairn_proxy.is_on && cairn_config_equals(CONFIG_RANKS, "1")};
     uint64_t worst;
     cairn_status status;
 

@@ -123,6 +123,13 @@ static cairn_status open_launch(cairn_link *link, const cairn_link_options *opti
     return status;
 }
 
+static cairn_status open_alone(cairn_link *link, const cairn_link_options *options, cairn_error *error)
+{
+    link->count = link->processes = 1;
+    link->is_alone = link->one_host = link->has_only_lanes = true;
+    return link_make_room(link, options->vectors, error);
+}
+
 cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const cairn_link_options *options,
                              cairn_error *error)
 {
@@ -135,6 +142,10 @@ cairn_status cairn_link_open(cairn_link **out, int *argc, char ***argv, const ca
     }
     link->bell = &link->private_bell;
     link->bell_fd = -1;
+    if (options->is_alone) {
+        *out = link;
+        return open_alone(link, options, error);
+    }
     status = begin_mpi(link, argc, argv, error);
     if (status == CAIRN_OK) {
         status = open_launch(link, options, &launched, error);
@@ -169,6 +180,12 @@ static void await_last_sends(cairn_link *link)
 void cairn_link_close(cairn_link *link)
 {
     if (link == NULL) {
+        return;
+    }
+    if (link->is_alone) {
+        link_close_near(link);
+        link_free_peers(link);
+        free(link);
         return;
     }
     const bool owns_mpi = link->owns_mpi;

@@ -38,6 +38,7 @@ typedef struct cairn_frame {
 typedef struct cairn_link_options {
     bool vectors;    /* envelopes carry vector clocks */
     uint32_t spares; /* the last ranks of the launch that are no processes */
+    bool is_alone;   /* this is the only rank, and its owner needs no MPI, so that is never called */
 } cairn_link_options;
 
 /* What MPI is asked for if cairn_link_open begins it. MPI_THREAD_SERIALIZED, unless a program's threads

@@ -68,6 +68,9 @@ cairn_status cairn_link_broadcast(cairn_link *link, void *data, size_t bytes, do
 {
     MPI_Request request;
 
+    if (link->is_alone) {
+        return CAIRN_OK;
+    }
     if (MPI_Ibcast(data, (int)bytes, MPI_BYTE, 0, agreeing(link), &request) != MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "%s: MPI_Ibcast failed", what);
     }
@@ -79,6 +82,9 @@ static cairn_status reduce(cairn_link *link, uint64_t *values, size_t count, MPI
 {
     MPI_Request request;
 
+    if (link->is_alone) {
+        return CAIRN_OK;
+    }
     if (MPI_Iallreduce(MPI_IN_PLACE, values, (int)count, MPI_UINT64_T, how, agreeing(link), &request) != MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "%s: MPI_Iallreduce failed", what);
     }
@@ -102,6 +108,9 @@ cairn_status cairn_link_max_unlimited(cairn_link *link, uint64_t *values, size_t
     static const char what[] = "meeting at a safe point";
     MPI_Request request;
 
+    if (link->is_alone) {
+        return CAIRN_OK;
+    }
     if (MPI_Iallreduce(MPI_IN_PLACE, values, (int)count, MPI_UINT64_T, MPI_MAX, agreeing(link), &request) !=
         MPI_SUCCESS) {
         return cairn_fail(error, CAIRN_E_MPI, "%s: MPI_Iallreduce failed", what);
@@ -123,17 +132,15 @@ cairn_status cairn_link_sum(cairn_link *link, uint64_t *value, double seconds, c
 cairn_status cairn_link_gather(cairn_link *link, uint64_t value, uint64_t *values, double seconds, const char *what,
                                cairn_error *error)
 {
-    MPI_Request request;
     int rank = 0;
-    int count = 0;
+    int count = 1;
 
-    (void)MPI_Comm_rank(agreeing(link), &rank);
-    (void)MPI_Comm_size(agreeing(link), &count);
+    if (!link->is_alone) {
+        (void)MPI_Comm_rank(agreeing(link), &rank);
+        (void)MPI_Comm_size(agreeing(link), &count);
+    }
     memset(values, 0, (size_t)count * sizeof *values);
     values[rank] = value;
     /* This uses a tree. Open MPI's MPI_Iallgather would connect every rank to every other. */
-    if (MPI_Iallreduce(MPI_IN_PLACE, values, count, MPI_UINT64_T, MPI_BOR, agreeing(link), &request) != MPI_SUCCESS) {
-        return cairn_fail(error, CAIRN_E_MPI, "%s: MPI_Iallreduce failed", what);
-    }
-    return finish(link, &request, seconds, what, error);
+    return reduce(link, values, (size_t)count, MPI_BOR, seconds, what, error);
 }

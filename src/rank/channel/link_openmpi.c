@@ -190,6 +190,8 @@ void link_guard_tcp(void)
 
 void cairn_link_abort(cairn_link *link, int code)
 {
+    int has_mpi = 0;
+
     /* Other threads still use MPI, so it may crash on its way out. Its own handler would then print the
      * stack, and may wait for ever for a lock of malloc's that the crash has left. */
     (void)signal(SIGSEGV, SIG_DFL);
@@ -197,6 +199,8 @@ void cairn_link_abort(cairn_link *link, int code)
     (void)signal(SIGABRT, SIG_DFL);
     cairn_notify_await_reader(STDOUT_FILENO);
     cairn_notify_await_reader(STDERR_FILENO);
-    MPI_Abort(link == NULL ? MPI_COMM_WORLD : link->comm, code);
+    if (MPI_Initialized(&has_mpi) == MPI_SUCCESS && has_mpi) {
+        MPI_Abort(link == NULL ? MPI_COMM_WORLD : link->comm, code);
+    }
     _Exit(code);
 }

@@ -127,6 +127,7 @@ struct cairn_link {
     uint32_t own_rank;
     bool processes_only; /* agreements are among the processes from now on */
     bool owns_mpi;
+    bool is_alone; /* as in the options; no handle of MPI is valid then */
     bool one_host;
     bool has_only_lanes; /* to the processes */
     size_t vector_bytes; /* behind every envelope */

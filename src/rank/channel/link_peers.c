@@ -9,7 +9,7 @@ cairn_status link_make_room(cairn_link *link, bool vectors, cairn_error *error)
     link->vector_bytes = vectors ? link->processes * sizeof(uint64_t) : 0;
     link->frame_bytes = FRAME_BYTES + (link->vector_bytes > FRAME_BYTES / 2 ? link->vector_bytes : 0);
     link->frame_bytes = (link->frame_bytes + LANE_LINE - 1) / LANE_LINE * LANE_LINE;
-    link->transport = link_find_transport();
+    link->transport = link->is_alone ? (transport){0} : link_find_transport();
     link->buffer_bytes = link->frame_bytes;
     if (link->buffer_bytes < link->transport.eager_here || link->buffer_bytes < link->transport.eager_elsewhere) {
         link->buffer_bytes += FRAME_BYTES_MAX;

@@ -145,7 +145,8 @@ bool cairn_link_poll_any(cairn_link *link, cairn_frame *frame)
     if (uses_mpi) {
         return !mpi_first && link_receive_any(link, frame);
     }
-    if (link->transfers > 0 || link->polls % POLLS_A_PUSH == 0) { /* MPI carries payloads on only in its calls */
+    /* MPI carries payloads on only in its calls. */
+    if (link->transfers > 0 || (link->polls % POLLS_A_PUSH == 0 && !link->is_alone)) {
         (void)MPI_Test(&link->pulse, &done, MPI_STATUS_IGNORE);
     }
     return false;

@@ -586,24 +586,6 @@ static companion *new_companion(char **command)
     return c;
 }
 
-/* A singleton of Open MPI 5 has no parameter for its session directory, and would leave it in the
- * script's TMPDIR. The journal needs the true value of that variable afterwards. */
-static cairn_status init_runtime(companion *c, int *argc, char ***argv)
-{
-    const char *const session = c->is_script ? getenv("OMPI_MCA_orte_tmpdir_base") : NULL;
-    const char *const tmpdir = getenv("TMPDIR");
-
-    if (session != NULL) {
-        (void)setenv("TMPDIR", session, 1);
-    }
-    const cairn_status status = cairn_init(&c->process, argc, argv);
-
-    if (session != NULL) {
-        (void)(tmpdir != NULL ? setenv("TMPDIR", tmpdir, 1) : unsetenv("TMPDIR"));
-    }
-    return status;
-}
-
 static void report_long_waits(const companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -643,7 +625,7 @@ int main(int argc, char **argv)
     cairn_proxy.is_on = true;
     cairn_lost_prepare(cairn_config_text(CONFIG_DETOUR), cairn_config_text(CONFIG_DIR),
                        c->is_step ? CAIRN_LOST_IN_STEP : CAIRN_LOST_IN_RUN);
-    const cairn_status status = init_runtime(c, &argc, &argv);
+    const cairn_status status = cairn_init(&c->process, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }

@@ -1,9 +1,7 @@
 #include "command/supervisor/launcher/script.h"
 
-#include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/container.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
-#include "command/supervisor/launcher/openmpi/versions.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
@@ -195,41 +193,11 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
                          (isatty(STDOUT_FILENO) ? 0 : 1) | (isatty(STDERR_FILENO) ? 0 : 2));
 }
 
-/* Each version of Open MPI ignores the parameters of the other. */
-static void isolate_open_mpi(const cairn_scratch *scratch, cairn_command *command)
-{
-    static const char *const settings[][2] = {
-        /* Version 4 would start a daemon, or take the companion for a task of the batch system. */
-        {"OMPI_MCA_ess_singleton_isolated", "1"},
-        {"OMPI_MCA_schizo", CAIRN_OPENMPI_FEW_SCHIZO},
-        /* One process needs no network, no tuned collectives and no map of the host. */
-        {"OMPI_MCA_pml", "ob1"},
-        {"OMPI_MCA_btl", "self"},
-        {"OMPI_MCA_coll", CAIRN_OPENMPI_FEW_COLL},
-        {"OMPI_MCA_osc", CAIRN_OPENMPI_FEW_OSC},
-        {"OMPI_MCA_accelerator", "null"},
-        {"UCX_MEM_EVENTS", "no"}, /* a linked UCX would spin for 0.3 s while it patches the C library */
-        {"PMIX_MCA_gds", "hash"},
-        {"HWLOC_PLUGINS_PATH", ""},
-        {"HWLOC_COMPONENTS", "synthetic,stop"},
-        {"HWLOC_SYNTHETIC", "package:1 core:1 pu:1"},
-    };
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++) {
-        cairn_command_setenv(command, settings[i][0], "%s", settings[i][1]);
-    }
-    /* All singletons of a user would share one directory. The companion tells version 5 of this. */
-    if (scratch->session.lock >= 0) {
-        cairn_command_setenv(command, "OMPI_MCA_orte_tmpdir_base", "%s", scratch->session.path);
-    }
-}
-
 static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
+    (void)scratch;
     set_environment(plan, command);
-    if (!cairn_carrier.is_mpich) {
-        isolate_open_mpi(scratch, command);
-    }
+    cairn_command_setenv(command, "UCX_MEM_EVENTS", "no"); /* a linked UCX would patch the C library for 0.3 s */
 }
 
 static const cairn_launcher no_launcher = {

@@ -1,6 +1,6 @@
 /* The launch of a serial command or a job script, which needs no launcher. Its companion is a child
- * of the supervisor and a singleton of MPI. It knows neither the allocation nor the user's
- * parameters of MPI: those are for the steps. */
+ * of the supervisor, and starts no MPI. It knows neither the allocation nor the user's parameters
+ * of MPI: those are for the steps. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_SCRIPT_H
 

@@ -8,13 +8,13 @@
  * is an error to select a component that an installation lacks. */
 static const cairn_openmpi_setting minimal_4[] = {
     /* Companions make a few short collective calls, and have no windows of MPI. */
-    {"OMPI_MCA_coll", CAIRN_OPENMPI_FEW_COLL},
-    {"OMPI_MCA_osc", CAIRN_OPENMPI_FEW_OSC},
+    {"OMPI_MCA_coll", "^adapt,han,hcoll,inter,monitoring,sm,sync,tuned,ucc"},
+    {"OMPI_MCA_osc", "^monitoring,pt2pt,rdma,ucx"},
     {"OMPI_MCA_op", "^avx"},
     /* They bind themselves. */
     {"OMPI_MCA_rtc", "^hwloc"},
     /* There is no batch system, */
-    {"OMPI_MCA_schizo", CAIRN_OPENMPI_FEW_SCHIZO},
+    {"OMPI_MCA_schizo", "^alps,flux,jsm,slurm"},
     {"OMPI_MCA_ras", "^gridengine,simulator,slurm"},
     /* and no other host, daemon or tool. */
     {"OMPI_MCA_reachable", "^netlink"},

@@ -3,11 +3,6 @@
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_VERSIONS_H
 #define CAIRN_SUPERVISOR_LAUNCHER_OPENMPI_VERSIONS_H
 
-/* What is left out both for a singleton and for a few companions. */
-#define CAIRN_OPENMPI_FEW_COLL   "^adapt,han,hcoll,inter,monitoring,sm,sync,tuned,ucc"
-#define CAIRN_OPENMPI_FEW_OSC    "^monitoring,pt2pt,rdma,ucx"
-#define CAIRN_OPENMPI_FEW_SCHIZO "^alps,flux,jsm,slurm"
-
 /* A list of these ends with a name of NULL. */
 typedef struct cairn_openmpi_setting {
     const char *name, *value;
