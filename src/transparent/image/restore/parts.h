@@ -94,6 +94,7 @@ typedef struct cairn_image_restore {
     bool has_same_vdso;
     bool has_guards;     /* the kernel has MADV_GUARD_INSTALL */
     bool has_huge_pages; /* the loaders do not inherit PR_SET_THP_DISABLE */
+    bool collapses;      /* the host has huge pages, but only for those who ask */
 
     cairn_tree *tree;
     cairn_batch batch;
@@ -164,6 +165,9 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index);
 cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_error *error);
 /* Returns the descriptor of a mapping that has one, or -1. */
 int cairn_restore_source(const cairn_image_restore *restore, const cairn_image_mapping *mapping);
+
+/* Sets has_huge_pages and collapses. */
+void cairn_restore_choose_pages(cairn_image_restore *restore);
 
 /* These three give orders to the selected loader. */
 void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *mapping);

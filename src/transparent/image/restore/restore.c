@@ -29,7 +29,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -226,7 +225,7 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
     if (!cairn_pack_ok(&restore->tree->first_cpu)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory to restore the program");
     }
-    restore->has_huge_pages = prctl(PR_GET_THP_DISABLE, 0, 0, 0, 0) == 0;
+    cairn_restore_choose_pages(restore);
     restore->mapping = image->mappings;
     restore->run = image->runs;
     cairn_status status = cairn_kernel_vdso_read(&restore->vdso, error);
