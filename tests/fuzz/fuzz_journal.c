@@ -46,7 +46,7 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const jn_id id = id_of(strcmp(path, "/root") == 0 ? 1 : answer);
 
     (void)fresh;
-    *state = (jn_state){1, id.inode, answer / 8 % 32, 0, id.inode == 0 ? 0 : jn_type(id) | 0500, 1, false};
+    *state = (jn_state){1, id.inode, answer / 8 % 32, 0, 0, id.inode == 0 ? 0 : jn_type(id) | 0500, 1, false};
     return use(context, path);
 }
 

@@ -108,6 +108,30 @@ static void series(void)
     }
 }
 
+static void unpack(void)
+{
+    bed_resume(START);
+    SHELL("mkdir -p new/sub; for i in $(seq 100); do echo $i >new/$i; echo $i >new/sub/tmp; mv new/sub/tmp new/sub/$i; "
+          "done; ln -s 1 new/link");
+}
+
+/* A new directory costs one sync, and the names whose entries are lost are kept for the user. */
+static void unrecorded_names(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    run_and_kill(unpack);
+    CU_ASSERT_TRUE(synced->count < 10);
+    lose(HOST);
+    USER("echo mine >new/mine");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_shows(picture) && bed_contains(bed.warning, "work/new/"));
+    USER("cd " KEPT "/new; test $(cat mine) = mine -a $(cat sub/100) = 100 -a $(cat 100) = 100 -a -L link");
+    free(picture);
+    bed_end();
+}
+
 static char warnings[2000];
 
 static void add_warning(void *context, const char *text)
@@ -495,7 +519,7 @@ static void killed_in_sync(void)
 }
 
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
-          {"an earlier release", earlier_release}, {"files in memory", memory},
+          {"unrecorded names", unrecorded_names}, {"an earlier release", earlier_release}, {"files in memory", memory},
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},

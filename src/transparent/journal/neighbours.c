@@ -135,6 +135,7 @@ void jn_neighbours_open(cairn_journal *journal)
         (void)cairn_rundir_path(neighbours->links, cairn_path_parent(parent, neighbours->dir), RUNDIR_ARRAY_SHARED,
                                 NULL);
         neighbours->submitted = time_of_submission(parent);
+        journal->recorder.has_siblings = true;
     }
 }
 

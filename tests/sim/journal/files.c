@@ -117,7 +117,8 @@ int fs_make(uint32_t parent, const char *text, uint32_t mode, const char *target
     }
     node *made = &the.fs.nodes[inode];
 
-    *made = (node){.mode = mode, .now.mtime = the.now++};
+    *made = (node){.mode = mode, .made_at = the.now, .now.mtime = the.now};
+    the.now++;
     if (target != NULL) {
         made->now.size = strlen(strcpy(made->now.bytes, target));
     }
@@ -311,8 +312,14 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const node *file = &the.fs.nodes[inode];
 
     (void)context, (void)fresh;
-    *state = (jn_state){
-        1, inode + (the.mounts * MOUNT_STEP), file->now.size, file->now.mtime, file->mode, file->links, false};
+    *state = (jn_state){1,
+                        inode + (the.mounts * MOUNT_STEP),
+                        file->now.size,
+                        file->now.mtime,
+                        file->made_at,
+                        file->mode,
+                        file->links,
+                        false};
     state->inode ^= S_ISLNK(file->mode) ? digest(file->now.bytes, file->now.size) : 0;
     return failure == ENOENT ? 0 : failure;
 }

@@ -366,6 +366,7 @@ static int record_call(rank *r)
     case EXCHANGE:
         return jn_note_rename(recorder, SPOT(c->paths[0]), SPOT(c->paths[1]), c->kind == EXCHANGE);
     default:
+        c->creation.type = c->kind == MKDIR ? S_IFDIR : 0;
         return jn_note_create(recorder, SPOT(c->paths[0]), &c->creation);
     }
 }

@@ -9,8 +9,8 @@
  *   alarm      the undo refuses nothing that only the job has changed
  *   alone      nor does it see another job's work in that
  *   foreign    it refuses what the user has changed, and touches no file then; or the file stays
- *   stranger   after a loss it takes a user's file only from a name that the job has changed, and
- *              only if its time fits; it has the file saved first
+ *   stranger   after a loss it takes a user's file only from a name that the job has changed or
+ *              from a new directory, and only if its time fits; it has the file saved first
  *   kept       a user's byte that goes after a loss, or by force, is saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   invariant  no plan violates one of core/invariants.c, whatever the user has done
@@ -443,11 +443,14 @@ static void try_stranger(const snapshot *goal, bool is_late)
     fs_write(inode, 0, "a file that the user needs, and that is longer", FILE_BYTES - 1);
     the.fs.nodes[inode].now.mtime = is_old ? 1 : the.now;
     plan_load(&plan, goal->attempt);
-    for (uint32_t at = check(&plan) ? plan.slot_count : 0; at > 0; at--) {
+    const bool is_accepted = check(&plan);
+
+    for (uint32_t at = plan.slot_count; at > 0; at--) {
         const jn_slot *slot = &plan.slots[at];
         const jn_node *found = &plan.nodes[slot->occupant];
+        const bool has_entry = plan.items[slot->last_item].slot == at;
 
-        if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode &&
+        if (slot->is_changed && slot->occupant != 0 && found->state.inode == inode && (is_accepted || !has_entry) &&
             (slot->last_item == 0 || (is_late && !is_old) || !found->is_unclaimed)) {
             fail("stranger", "%s/%s would be removed", path, text);
         }

@@ -1,6 +1,8 @@
 /* A second job, without Cairn, works in the same directory and appends to the same files. It acts
  * between any two steps of the first job's recorder or undo. The first job has a fixed program,
  * which it repeats from its snapshot after each kill or lost host, and then runs to its end.
+ * Where hosts are lost the two count as tasks of an array. Otherwise the second's files in a new
+ * directory could be set aside, which `stranger` in main.c checks.
  *
  *   neighbour  no line or file of the second job is ever lost, and its directory stays
  *   common     nor is a file of the first job that the second has read, or written with the same bytes
@@ -235,7 +237,8 @@ static bool commit(task *t, int failure)
 
 static bool create(task *t, const char *path, uint32_t parent, uint32_t mode, bool appends)
 {
-    jn_creation creation = {.truncates = S_ISREG(mode) && !appends, .appends = appends};
+    jn_creation creation = {
+        .truncates = S_ISREG(mode) && !appends, .appends = appends, .type = S_ISDIR(mode) ? S_IFDIR : 0};
     jn_spot spot;
 
     if (fs_spot(path, &spot)->state.mode != 0) {
@@ -459,8 +462,11 @@ static void begin_segment(task *t)
 
     jn_recorder_reset(&t->recorder);
     t->segment = source_new(about, the.hosts - 1, &t->clock);
-    t->recorder = (jn_recorder){
-        .files = &model_files, .log = &t->segment->log, .limits = the.limits, .is_only_rank = the.ranks == 1};
+    t->recorder = (jn_recorder){.files = &model_files,
+                                .log = &t->segment->log,
+                                .limits = the.limits,
+                                .is_only_rank = the.ranks == 1,
+                                .has_siblings = the.loses_hosts};
 }
 
 static void take_snapshot(void)

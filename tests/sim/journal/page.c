@@ -24,6 +24,7 @@ static const struct form {
     {JN_SEEN, RANK, JN_LINKED, JN_DONE | JN_OMITTED, "a hard link that a search has found"},
     {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},
     {JN_NAME, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "a creation; RESIZE is `O_TRUNC`"},
+    {JN_NAME, RANK, JN_OMITTED, JN_CREATES | JN_RESIZE | JN_APPEND, "a new name in a directory that the rank has made"},
     {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},
     {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
     {JN_RESERVED, RANK, 0, 0, "a NAME is withdrawn, as another job was faster"},

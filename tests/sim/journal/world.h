@@ -27,6 +27,7 @@ typedef struct contents {
 
 typedef struct node {
     uint32_t mode, links; /* no links: the inode is free */
+    int64_t made_at;      /* it stands for the time of change, which a rename need not set */
     contents now, durable;
     uint32_t dirty; /* a bit for each host that has written since it was synced */
 } node;

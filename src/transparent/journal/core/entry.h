@@ -121,6 +121,9 @@ enum {
  * the last one says that the search has found all names. JN_OMITTED says that it has not, and that
  * a missing name may be an output of the job. */
 
+/* A JN_NAME with JN_OMITTED is in a directory that its rank has made. The entries of further new names
+ * there are not synced (unrecorded.c). */
+
 /* With JN_ROOT and JN_PRIVATE: the files are in the host's memory, and are lost with it. */
 #define JN_IN_MEMORY JN_MAPPED
 
@@ -164,7 +167,7 @@ typedef struct jn_entry {
  * with its target, which cannot be changed. */
 typedef struct jn_state {
     uint64_t device, inode, size;
-    int64_t mtime;
+    int64_t mtime, ctime;
     uint32_t mode, links;
     bool was_read; /* since its last change, by its access time; only a fresh look tells */
 } jn_state;

@@ -75,7 +75,8 @@ static bool changes_recorded_names(const proof *p, const jn_node *node)
         const jn_node *occupant = &plan->nodes[slot->occupant];
         const bool is_moved_back = S_ISDIR(occupant->state.mode) && jn_is_foreign(occupant) && jn_survives(occupant);
         const bool is_revived = jn_is_spare_link(&first->entry) && first->node == slot->target && slot->is_empty;
-        const bool is_recorded = first->entry.kind == JN_NAME && first->slot == at;
+        const bool is_recorded =
+            first->entry.kind == JN_NAME && (first->slot == at || slot->first_name == node->opener);
 
         if (slot->is_changed && !is_recorded && !is_moved_back && !is_revived) {
             return false;
@@ -200,7 +201,8 @@ static const struct {
     [2] = {has_own_id, "No two nodes have the same id"},
     [3] = {has_ordered_items, "The items of a node are in the order of their eras and stamps"},
     [4] = {is_where_found, "A node that was found has its recorded type, and a path on this host"},
-    [5] = {changes_recorded_names, "Only a name with a NAME entry is changed, or a free one with a spare link"},
+    [5] = {changes_recorded_names,
+           "A name is changed only by a NAME entry, its own or with OMITTED, or for a spare link"},
     [6] = {is_in_tree, "Each survivor is restored once, and each directory after its parent"},
     [7] = {is_removable, "A file loses its last name only if it is empty, began as the job's, or is saved"},
     [8] = {comes_back, "What the job has moved or removed comes back, or is reported as lost"},

@@ -356,6 +356,9 @@ bool jn_locate_names(jn_plan *plan)
         }
     }
     for (uint32_t i = 0; i < plan->order_count; i++) {
+        if (!jn_find_unrecorded(plan, plan->order[i])) {
+            return false;
+        }
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; at != 0; at = plan->slots[at].next) {
             if (!locate_in(plan, at)) {
                 return false;

@@ -115,6 +115,7 @@ typedef struct jn_node {
     uint32_t root_item;             /* the JN_ROOT of its volume */
     uint32_t hint;                  /* a slot that has held it; a target returns to that one */
     uint32_t rename;                /* a JN_NAME that has moved it */
+    uint32_t opener;                /* a JN_NAME after which names in it may lack entries */
     jn_node_origin origin;
     jn_node_creation creation;
     jn_node_removal removal;

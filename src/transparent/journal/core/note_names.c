@@ -12,7 +12,8 @@
  * A creation has a JN_NAME before the call, and a JN_SEEN with the new node after it. The undo
  * empties only slots that have a JN_NAME. It never lists a directory to find the job's files, since
  * other jobs may have created theirs there. So the first JN_NAME of a slot is synced before its
- * call.
+ * call. The exception is a directory that the rank has made, where one sync serves for all new
+ * names (unrecorded.c).
  *
  * A file is *born* if this rank has created it since the cut, so that no snapshot has it.
  * JN_REMOVES marks the loss of a name for which the node was copied, and JN_FREES says that it was
@@ -154,17 +155,22 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     if ((flags & JN_FREES) != 0 && incoming == 0) {
         entry.mtime = time_of_lock(recorder->files, found, found->is_exclusive);
     }
-    recorder->name_log_offset = jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
 
     if (parent == NULL) {
         return ENOMEM;
     }
+    const bool is_in_own = parent->is_made && found->state.mode == 0;
+
+    entry.flags |= is_in_own ? JN_OMITTED : 0;
+    recorder->name_log_offset = jn_put(recorder, entry, name, strlen(name));
+    recorder->name_directory = is_in_own ? (uint32_t)(parent - recorder->known) + 1 : 0;
     const bool is_first = jn_table_get(&recorder->slots, key, found->parent.inode) == 0;
     const bool goes_with_host = parent->is_in_memory && parent->has_new_name && found->state.mode == 0;
 
-    recorder->must_sync |= (is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
+    recorder->must_sync |= (is_in_own ? !parent->is_opened : is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
+    parent->is_opened |= is_in_own;
     parent->has_new_name |= found->state.mode == 0;
     /* Others may take a lock that the job removes, so the job's next entry for it is a first
      * one. */
@@ -332,6 +338,9 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
 
     (void)log->put(log->context, &withdrawn, name, recorder->name_log_offset);
     (void)log->commit(log->context, true);
+    if (recorder->name_directory != 0) { /* it is not the rank's alone */
+        recorder->known[recorder->name_directory - 1].is_made = false;
+    }
     if (!jn_table_set(&recorder->slots, jn_slot_key(recorder, creation->parent, name), creation->parent.inode, 0)) {
         return ENOMEM;
     }
@@ -356,6 +365,9 @@ static int note_birth(jn_recorder *recorder, const slot *found, const jn_creatio
     }
     known->is_exclusive = creation->is_exclusive;
     known->is_born |= is_born;
+    known->is_made = S_ISDIR(found->state.mode) && creation->type == S_IFDIR && !recorder->has_siblings &&
+                     (found->flags & (JN_BY_PATH | JN_IN_MEMORY)) == 0;
+    known->is_opened = false;
     known->was_made_appending = (flags & JN_APPEND) != 0;
     recorder->newborn = is_born ? found->state : (jn_state){0};
     if (is_regular && !known->is_touched) {
@@ -572,8 +584,11 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
 
         /* Another rank may change the file by its new name, and the undo must then know the old
-         * one. */
-        recorder->must_sync |= !recorder->is_only_rank && (known == NULL || !known->is_born);
+         * one. Nor may the link pass for a new file whose entry is lost. */
+        const jn_known *directory = known_directory(recorder, &goal);
+        const bool needs_entry = !recorder->is_only_rank || (directory != NULL && directory->is_made);
+
+        recorder->must_sync |= needs_entry && (known == NULL || !known->is_born);
         if (failure == 0) {
             failure = jn_see(recorder, source.parent, jn_base(from), source.node);
         }

@@ -36,7 +36,8 @@ typedef struct jn_source {
     bool is_ended;            /* its writer has closed it, and all its entries are durable */
     bool is_distant;
     int64_t mtime; /* of the file; jn_plan_add raises it to its last stamp */
-    char *kept;    /* the directory of its hard links */
+    int64_t last_stamp;
+    char *kept; /* the directory of its hard links */
 } jn_source;
 
 typedef enum jn_use { JN_USE_NOTHING, JN_USE_ALIASES, JN_USE_ALL } jn_use;
@@ -238,6 +239,11 @@ bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 bool jn_locate_roots(jn_plan *plan);
 bool jn_locate_names(jn_plan *plan);
 bool jn_locate_links(jn_plan *plan);
+
+/* unrecorded.c. The first precedes the adding of a JN_SEEN or JN_NAME to its slot, and the second the
+ * search in a directory. */
+void jn_follow_omissions(jn_plan *plan, const jn_item *item);
+bool jn_find_unrecorded(jn_plan *plan, uint32_t directory);
 
 /* Appends the node to plan->order. */
 bool jn_enqueue(jn_plan *plan, uint32_t node);

@@ -347,6 +347,7 @@ void jn_recorder_reset(jn_recorder *recorder)
                               .limits = recorder->limits,
                               .separates_guards = recorder->separates_guards,
                               .is_only_rank = recorder->is_only_rank,
+                              .has_siblings = recorder->has_siblings,
                               .forgets = recorder->forgets,
                               .context = recorder->context,
                               .appends_paid = recorder->appends_paid};

@@ -39,6 +39,8 @@ typedef struct jn_known {
     char *path;
     bool is_remote, is_by_path, is_in_memory;
     bool has_new_name;  /* it is a directory with a JN_NAME of an empty slot */
+    bool is_made;       /* it is a directory that the rank has made */
+    bool is_opened;     /* and it has a durable JN_NAME with JN_OMITTED */
     bool is_born;       /* the rank has created it, so no snapshot has it */
     bool is_kept;       /* by a hard link of the journal */
     bool is_removed;    /* it has lost its last name */
@@ -76,6 +78,7 @@ typedef struct jn_recorder {
     jn_limits limits;
     bool separates_guards; /* each guard gets its own JN_ROOT and slots, so it can be dropped */
     bool is_only_rank;     /* so whatever else appends to its files is another job */
+    bool has_siblings;     /* other jobs are likely to create files in its new directories */
     /* If set, it gets a record that jn_review_known is about to clear. */
     void (*forgets)(void *context, const jn_known *known);
     void *context;
@@ -94,6 +97,7 @@ typedef struct jn_recorder {
     char *buffer;
     bool must_sync;           /* the next jn_commit does */
     uint64_t name_log_offset; /* of the newest JN_NAME */
+    uint32_t name_directory;  /* the index in `known` of that entry's directory, plus 1 */
     uint64_t appends_paid;    /* the stamp until which synced appends have used their allowance */
     uint64_t search_cost;     /* what the driver has spent on finding hard links */
 } jn_recorder;

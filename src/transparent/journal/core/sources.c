@@ -112,6 +112,7 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
     char *text = NULL;
 
     from->mtime = (int64_t)jn_min(jn_max(from->mtime > 0 ? (uint64_t)from->mtime : 0, entry->stamp), JN_END);
+    from->last_stamp = jn_later(from->last_stamp, (int64_t)jn_min(entry->stamp, JN_END));
     if (plan->item_count == UINT32_MAX - 1 || !CAIRN_RESERVE(plan->items, plan->item_capacity, plan->item_count + 2)) {
         return jn_no_memory(plan);
     }
@@ -319,6 +320,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     jn_slot *slot = &plan->slots[item->slot];
     jn_node *node = &plan->nodes[index];
 
+    jn_follow_omissions(plan, item);
     slot->last_item = (uint32_t)(item - plan->items);
     if (slot->seen == 0 && entry->kind == JN_SEEN) {
         slot->seen = index;

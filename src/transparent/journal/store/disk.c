@@ -126,8 +126,14 @@ static bool is_unseen(const jn_disk *disk, const char *path)
     return node != NULL && node->inode != 0;
 }
 
+/* A time that does not fit into 64 bits of nanoseconds becomes 0. */
+static int64_t nanoseconds_of(struct statx_timestamp time)
+{
+    return time.tv_sec > -(INT64_MAX / NS) && time.tv_sec < INT64_MAX / NS ? (time.tv_sec * NS) + time.tv_nsec : 0;
+}
+
 /* Fills `state` by statx. Times are asked for only if needed, since NFS first flushes the file for
- * them. A time that does not fit into 64 bits of nanoseconds stays 0. */
+ * them. */
 static int examine(int directory, const char *name, int flags, bool with_time, jn_state *state)
 {
     const unsigned mask = STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE |
@@ -144,8 +150,9 @@ static int examine(int directory, const char *name, int flags, bool with_time, j
                         .mode = about.stx_mode,
                         .links = about.stx_nlink,
                         .was_read = with_time && was_read(&about)};
-    if (with_time && about.stx_mtime.tv_sec > -(INT64_MAX / NS) && about.stx_mtime.tv_sec < INT64_MAX / NS) {
-        state->mtime = (about.stx_mtime.tv_sec * NS) + about.stx_mtime.tv_nsec;
+    if (with_time) {
+        state->mtime = nanoseconds_of(about.stx_mtime);
+        state->ctime = nanoseconds_of(about.stx_ctime);
     }
     return 0;
 }
