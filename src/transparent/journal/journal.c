@@ -136,6 +136,7 @@ static void retire_segment(cairn_journal *journal)
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
     jn_forget_directories(&journal->disk);
+    jn_forget_namings(&journal->namings);
     free(journal->writable.cells);
     free(journal->threads.cells);
     journal->writable = journal->threads = (jn_table){0};

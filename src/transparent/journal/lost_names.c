@@ -12,6 +12,8 @@
  * removes the file again. */
 #include "transparent/journal/lost_names.h"
 
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
@@ -22,42 +24,71 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* What the entries say about one file, which is sought by its inode or by its name. */
+/* What the entries say about one file. */
 typedef struct history {
-    uint64_t inode, directory;     /* the latter is the inode of its directory */
+    uint64_t directory;            /* the inode of its directory */
     uint64_t named_at, removed_at; /* the stamps of the newest such entries, or 0 */
     uint64_t born_at;              /* when a new file got the name, or 0 */
     char name[NAME_MAX + 1];
 } history;
 
-/* Adds an entry to the history of a file whose inode is known, and finds its last name. JN_SEEN
- * says that the name in the payload, in the directory `parent`, leads to `node`. JN_NAME says that
- * this is about to change, and its `digest` is the inode that a rename brings there. JN_KEPT goes
- * with a removal by the job, unless it is for a *spare* link to a file that was only open at a
- * stop. */
-static cairn_status follow_inode(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
-                                 cairn_error *error)
+/* Returns false without memory. `name` is NULL for a removal. */
+static bool keep_newest(jn_namings *namings, uint64_t inode, uint64_t directory, uint64_t stamp, const char *name,
+                        size_t bytes)
 {
-    history *const file = context;
-    const bool is_about_it = jn_type(entry->node) == S_IFREG && entry->node.inode == file->inode;
-    const bool removes = (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) ||
-                         (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0);
-    const bool arrives = entry->kind == JN_NAME && entry->digest == file->inode;
-    const bool has_name = arrives || (entry->kind == JN_SEEN && is_about_it);
-
-    (void)log_offset;
-    (void)error;
-    if (is_about_it && removes) {
-        file->removed_at = jn_max(file->removed_at, entry->stamp);
-    } else if (has_name && entry->parent.inode == file->directory && entry->stamp >= file->named_at) {
-        file->named_at = entry->stamp;
-        (void)snprintf(file->name, sizeof file->name, "%.*s", (int)entry->payload_bytes, payload);
+    if (jn_table_get(&namings->by_inode, inode, directory) == 0) {
+        if (!CAIRN_RESERVE_ZEROED(namings->items, namings->capacity, namings->count + 1) ||
+            !jn_table_set(&namings->by_inode, inode, directory, namings->count + 1)) {
+            return false;
+        }
+        namings->count++;
     }
-    return CAIRN_OK;
+    jn_naming *const newest = &namings->items[jn_table_get(&namings->by_inode, inode, directory) - 1];
+
+    if (stamp >= newest->stamp) {
+        free(newest->name);
+        newest->name = name != NULL ? strndup(name, bytes) : NULL;
+        newest->stamp = name == NULL || newest->name != NULL ? stamp : 0;
+    }
+    return true;
 }
 
-/* The same for a file of which only the name is known. Entries that give the name to a new file,
- * from `born_at` on, do not count. */
+/* JN_SEEN says that the name in the payload, in the directory `parent`, leads to `node`. JN_NAME says
+ * that this is about to change, and its `digest` is the inode that a rename brings there. JN_KEPT goes
+ * with a removal by the job, unless it is for a *spare* link to a file that was only open at a
+ * stop. */
+static cairn_status add_naming(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
+                               cairn_error *error)
+{
+    const bool is_regular = jn_type(entry->node) == S_IFREG;
+    const bool removes = (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) ||
+                         (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0);
+    const uint64_t seen = entry->kind == JN_SEEN && is_regular ? entry->node.inode : 0;
+    const uint64_t named = entry->kind == JN_NAME ? entry->digest : seen;
+    bool ok = true;
+
+    (void)log_offset;
+    if (is_regular && removes) {
+        ok = keep_newest(context, entry->node.inode, 0, entry->stamp, NULL, 0);
+    }
+    if (ok && named != 0 && !(removes && named == entry->node.inode)) {
+        ok = keep_newest(context, named, entry->parent.inode, entry->stamp, payload, entry->payload_bytes);
+    }
+    return ok ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+}
+
+void jn_forget_namings(jn_namings *namings)
+{
+    for (uint32_t i = 0; i < namings->count; i++) {
+        free(namings->items[i].name);
+    }
+    free(namings->items);
+    free(namings->by_inode.cells);
+    *namings = (jn_namings){0};
+}
+
+/* Adds an entry to the history of a file of which only the name is known. Entries that give the name
+ * to a new file, from `born_at` on, do not count. */
 static cairn_status follow_name(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error)
 {
@@ -81,29 +112,62 @@ static cairn_status follow_name(void *context, const jn_entry *entry, const char
 
 /* Reads this launch's segments of the rank itself, or of all others. Those may still be growing, so
  * their last records may be torn. */
-static void read_segments(const cairn_journal *journal, const jn_listing *listing, bool is_own, jn_each follow,
-                          history *file)
+static void read_segments(const cairn_journal *journal, bool is_own, jn_each each, void *context)
 {
-    for (const jn_name *name = listing->names; name < listing->names + listing->count; name++) {
-        const bool is_wanted = jn_is(*name, "segment") && name->generation == listing->generation &&
+    jn_listing listing = {0};
+
+    (void)jn_list(journal->directory, &listing, NULL);
+    for (const jn_name *name = listing.names; name < listing.names + listing.count; name++) {
+        const bool is_wanted = jn_is(*name, "segment") && name->generation == listing.generation &&
                                (name->rank == journal->options.rank) == is_own;
         jn_header header;
 
         if (is_wanted && jn_read_header(journal->directory, *name, &header, &(int64_t){0}, NULL) == CAIRN_OK) {
-            (void)jn_read_entries(journal->directory, *name, &header, true, follow, file, NULL);
+            (void)jn_read_entries(journal->directory, *name, &header, true, each, context, NULL);
         }
+    }
+    free(listing.names);
+}
+
+/* The files that a snapshot asks about were all deleted before it began to ask. So each segment is
+ * read once for a cut, however many they are. */
+static void trace_inode(cairn_journal *journal, bool is_own, uint64_t inode, history *file)
+{
+    jn_namings *const namings = &journal->namings;
+    bool *const is_read = is_own ? &namings->has_own : &namings->has_others;
+
+    if (!*is_read) {
+        read_segments(journal, is_own, add_naming, namings);
+        *is_read = true;
+    }
+    const uint32_t removal = jn_table_get(&namings->by_inode, inode, 0);
+    const uint32_t naming = jn_table_get(&namings->by_inode, inode, file->directory);
+
+    file->removed_at = removal != 0 ? namings->items[removal - 1].stamp : 0;
+    if (naming != 0 && namings->items[naming - 1].name != NULL) {
+        file->named_at = namings->items[naming - 1].stamp;
+        (void)snprintf(file->name, sizeof file->name, "%s", namings->items[naming - 1].name);
+    }
+}
+
+/* A file whose `inode` is 0 is sought by its name. */
+static void trace(cairn_journal *journal, bool is_own, uint64_t inode, history *file)
+{
+    if (inode != 0) {
+        trace_inode(journal, is_own, inode, file);
+    } else {
+        read_segments(journal, is_own, follow_name, file);
     }
 }
 
 /* Whether the job has left the file in the directory of `path`, and it is gone all the same. Sets
  * `name` to the file's last path. The answer is yes only during a stop: while the job runs on, a
  * removed file stays removed, as it does without Cairn. */
-static bool is_taken_away(cairn_journal *journal, const char *path, jn_each follow, history *file,
+static bool is_taken_away(cairn_journal *journal, const char *path, uint64_t inode, history *file,
                           char name[static CAIRN_PATH_BYTES])
 {
     const cairn_journal_options *options = &journal->options;
     char directory[CAIRN_PATH_BYTES];
-    jn_listing listing = {0};
     struct stat about;
 
     if (options->is_stopping == NULL || !options->is_stopping(options->context) ||
@@ -111,13 +175,11 @@ static bool is_taken_away(cairn_journal *journal, const char *path, jn_each foll
         return false;
     }
     file->directory = about.st_ino;
-    (void)jn_list(journal->directory, &listing, NULL);
-    read_segments(journal, &listing, true, follow, file);
+    trace(journal, true, inode, file);
     /* Most deleted files were removed by the rank itself, which spares the other segments. */
     if (file->removed_at <= file->named_at) {
-        read_segments(journal, &listing, false, follow, file);
+        trace(journal, false, inode, file);
     }
-    free(listing.names);
     if (file->named_at <= file->removed_at) {
         return false;
     }
@@ -129,7 +191,7 @@ static bool is_taken_away(cairn_journal *journal, const char *path, jn_each foll
 bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint64_t inode,
                                   char name[static CAIRN_PATH_BYTES])
 {
-    return is_taken_away(journal, path, follow_inode, &(history){.inode = inode}, name);
+    return is_taken_away(journal, path, inode, &(history){0}, name);
 }
 
 bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path, uint64_t born_ns)
@@ -138,7 +200,7 @@ bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path, uint6
     history file = {.born_at = born_ns};
 
     (void)snprintf(file.name, sizeof file.name, "%s", jn_base(path));
-    return is_taken_away(journal, path, follow_name, &file, name);
+    return is_taken_away(journal, path, 0, &file, name);
 }
 
 void cairn_journal_keep_open_files(cairn_journal *journal)

@@ -107,6 +107,20 @@ typedef struct jn_deleted {
     bool writes;
 } jn_deleted;
 
+typedef struct jn_naming {
+    uint64_t stamp;
+    char *name; /* NULL for a removal */
+} jn_naming;
+
+/* The newest entries about the names of each file, as they were read after the last cut. */
+typedef struct jn_namings {
+    /* By a file's inode and its directory's, which is 0 for a removal: the index in `items`, plus 1. */
+    jn_table by_inode;
+    jn_naming *items;
+    uint32_t count, capacity;
+    bool has_own, has_others; /* whose segments have been read */
+} jn_namings;
+
 /* An *arrival* is a call that may give a descriptor another file or other flags, such as `open` or
  * `dup2`, and that may still be running. */
 typedef struct jn_arrival {
@@ -195,6 +209,7 @@ struct cairn_journal {
     bool has_unsaved_mapping, has_warned_of_cost;
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
+    jn_namings namings;
 
     struct {
         struct jn_edited_listing *items; /* those that are edited, and have not reached their end */
@@ -435,6 +450,9 @@ void jn_change_attribute(jn_request *request, const jn_location *location, const
 /* links.c */
 /* Precedes a change of a file with several names, and a new link. Returns 0 or an errno. */
 int jn_find_links(cairn_journal *journal, const char *path, const jn_state *state);
+
+/* lost_names.c */
+void jn_forget_namings(jn_namings *namings);
 
 /* deleted.c */
 /* A file is about to gain or lose a name. A mapping does not show how many it has. */

@@ -169,14 +169,18 @@ bool cairn_fd_is_outside(const fd_scan *scan, pid_t pid)
 static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
 {
     struct stat about;
+    bool is_outside = false;
 
     CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
         if (!cairn_link_is_removed(use.path)) {
             continue;
         }
+        is_outside = is_outside || cairn_fd_is_outside(scan, pid);
+        if (!is_outside) {
+            return NULL;
+        }
         for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
-            const bool is_candidate =
-                strcmp(entry->link, use.path) == 0 && may_be_shared(scan, entry) && cairn_fd_is_outside(scan, pid);
+            const bool is_candidate = strcmp(entry->link, use.path) == 0 && may_be_shared(scan, entry);
 
             if (is_candidate && cairn_use_follow(&use, &about) && about.st_ino == entry->inode) {
                 return entry;
