@@ -1,5 +1,5 @@
 /* bench_stops COMMAND...: the least that a journal in another process costs. The command runs under
- * the journal's filter, and each stopped call is resumed without a look. Only an exclusive creation
+ * the journal's filter, and each stopped call is resumed without a look. Only a new directory
  * first waits until 256 more bytes of the file "stops" are synced. */
 #include "transparent/journal/intercept/channel.h"
 
@@ -28,7 +28,7 @@ static bool resume_all(jn_channel *channel)
         if (!jn_channel_receive(channel, event.revents, &call)) {
             continue;
         }
-        if (call.number == SYS_openat && (call.arguments[2] & O_EXCL) != 0 && write(log, record, sizeof record) < 0) {
+        if (call.number == SYS_mkdirat && write(log, record, sizeof record) < 0) {
             return false;
         }
         (void)jn_channel_resume(channel, &call);

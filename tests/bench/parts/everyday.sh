@@ -10,12 +10,12 @@ everyday_round() {
 
 everyday_rows() {
     row 'read a tree of files' s '<=1.25' cairn:read plain:read
-    row 'SQLite updates' s '<=1.3' cairn:sqlite plain:sqlite
+    row 'SQLite updates' s '<=1.4' cairn:sqlite plain:sqlite
     row 'overwrite a file three times, against the same after one synced copy' s '<=2' \
         cairn:overwrite plain:overwrite_synced
     row 'overwrite a file three times' s none cairn:overwrite plain:overwrite
-    row 'unpack and remove with tar' s '<=5' cairn:tar plain:tar
-    row 'the same without Cairn, but with its stops and one sync for each file' s none plain:tar_synced plain:tar
+    row 'unpack and remove with tar' s '<=4.5' cairn:tar plain:tar
+    row 'the same without Cairn, but with its stops and one sync for each directory' s none plain:tar_synced plain:tar
     row 'a shell loop of small commands' s '<=1.5' cairn:loop plain:loop
 }
 

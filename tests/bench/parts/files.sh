@@ -76,7 +76,7 @@ unpacking_rows() {
     for file in "$work/case/tree/"{0..9}/{0..99}.txt; do printf '%79s\n' '' >"$file"; done
     tar -C "$work/case" -cf "$work/tree.tar" tree
     measure unpacking_round cairn plain syncs
-    row 'a job script unpacks 1000 small files with tar, and removes them' s '<=5' cairn:time plain:time
+    row 'a job script unpacks 1000 small files with tar, and removes them' s '<=4.5' cairn:time plain:time
     row 'as many syncs alone, against the same baseline' s none syncs:time plain:time
     place=$(mktemp -d /dev/shm/bench-XXXXXX)
     measure unpacking_round cairn plain

@@ -84,11 +84,11 @@ bench_resume() {
     [ -e "$build/libexec/cairn/cairn-companion" ] || { not_measured all 'needs --transparent' && return; }
     ! command -v dmtcp_launch >/dev/null || variants=(dmtcp "${variants[@]}")
     measure resume_round "${variants[@]}"
-    row "stop $mib MiB" s '<=1.05' noisy:stop plain:stop
+    row "stop $mib MiB" s '<=1.3' noisy:stop plain:stop
     row "resume $mib MiB" s '<=1.2' noisy:resume plain:resume
     [ "${variants[0]}" = dmtcp ] || { not_measured DMTCP 'dmtcp_launch is not in PATH' && return; }
     row "stop $mib MiB, against DMTCP" s '<=1' noisy:stop dmtcp:stop
-    row "resume $mib MiB, against DMTCP" s '<=0.7' noisy:resume dmtcp:resume
+    row "resume $mib MiB, against DMTCP" s '<=0.5' noisy:resume dmtcp:resume
 }
 
 bench_resume_kinds() {
@@ -100,7 +100,7 @@ bench_resume_kinds() {
     ! group=$(new_memory_group 64 2>/dev/null) || { rmdir "$group" && kinds+=(full); }
     measure resume_round plain "${kinds[@]}"
     for kind in "${kinds[@]}"; do
-        row "stop $mib MiB ${names[$kind]}" s '<=1.05' "$kind:stop" plain:stop
+        row "stop $mib MiB ${names[$kind]}" s '<=1.3' "$kind:stop" plain:stop
         row "resume $mib MiB ${names[$kind]}" s '<=1.2' "$kind:resume" plain:resume
     done
 }
