@@ -141,7 +141,7 @@ show=$out expect_text "$out" "^$room/bin/mpirun\$" "another mpirun"
 
 echo "- a companion that cannot start"
 fresh
-run_transparent -n 1 --mpirun-args '--mca pml none-such' -- true
+run_transparent -n 2 --mpirun-args '--mca pml none-such' -- true
 expect_text "$err" "^cairn: run: .*Cairn's own process \(cairn-companion\)" "a companion's failure"
 expect_no_text "$err" 'true ended|own failure' "a companion's failure"
 report
