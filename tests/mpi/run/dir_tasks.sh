@@ -66,7 +66,7 @@ what="a run from outside the array"
 echo "- $what"
 fresh && begin_and_stop "${as_user[@]}" "$cairn"
 expect_task 1 1/now
-run "${as_user[@]}" SLURM_ARRAY_TASK_ID=2 "SLURM_SUBMIT_DIR=$room" "$cairn" "${command[@]}"
+run "${as_user[@]}" SLURM_JOB_ID=7 SLURM_ARRAY_TASK_ID=2 "SLURM_SUBMIT_DIR=$room" "$cairn" "${command[@]}"
 expect_text "$out" '^/earlier$' "$what: in a task's own directory it resumes"
 
 # at_once PREFIX... : runs four tasks, in whose words @@ is replaced by the number.

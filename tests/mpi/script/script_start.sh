@@ -22,10 +22,9 @@ await_text "$out" 'first begins'
 await_step 1
 for part in "$dir" "$(step_dir 1)"; do
     settings=$(settings_of "$(dir=$part companion_of 0)")
-    hwloc='HWLOC_COMPONENTS=-linux:pci,-linux:io,-x86 HWLOC_PLUGINS_PATH='
-    [ "$part" != "$dir" ] ||
-        hwloc='HWLOC_COMPONENTS=synthetic,stop HWLOC_PLUGINS_PATH= HWLOC_SYNTHETIC=package:1 core:1 pu:1'
-    [ "$settings" = "$hwloc PMIX_MCA_gds=hash" ] || fail "the companion of $part has '$settings'"
+    wanted='HWLOC_COMPONENTS=-linux:pci,-linux:io,-x86 HWLOC_PLUGINS_PATH= PMIX_MCA_gds=hash'
+    [ "$part" != "$dir" ] || wanted= # The script's companion is the only rank, and starts no MPI.
+    [ "$settings" = "$wanted" ] || fail "the companion of $part has '$settings'"
     ! inspect grep -E 'mca_(coll_tuned|osc_rdma)' "/proc/$(dir=$part companion_of 0)/maps" ||
         fail "the companion of $part has components that it does not use"
     ! inspect grep -z '^OMPI_MCA_rtc=' "/proc/$(dir=$part program_of 0)/environ" ||
