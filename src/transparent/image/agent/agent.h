@@ -38,6 +38,9 @@ bool cairn_agent_is_external(uint64_t id, int fd);
 /* Returns a connection to the owner for image/container/request.h, or -1 with errno set. Keep it
  * only between cairn_agent_defer and cairn_agent_allow. */
 int cairn_agent_connect_for_container(void);
+/* Hands a warning or a finding to the owner. It returns when the owner has dealt with it, so that
+ * neither a snapshot nor the program's end can overtake it. */
+void cairn_agent_warn(const char *text);
 /* Executes a program without adding Cairn's libraries. Returns only after a failure, with errno
  * set. */
 void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *environment);

@@ -20,7 +20,6 @@
 #include <limits.h>
 #include <link.h>
 #include <stdio.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, PROXY, COMMAND, RUNTIME } launcher_kind;
@@ -215,8 +214,7 @@ static void start_container_tool(char *executable, int argc, char **argv)
     free((void *)words);
 }
 
-/* Only the script's own call is recorded (rundir/steps/requeued.h). The owner passes on what its
- * socket for containers gets as text. */
+/* Only the script's own call is recorded (rundir/steps/requeued.h). */
 static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
 {
     static const char text[] = "a step has called `scontrol requeue`. If that names this job, the step continues "
@@ -229,10 +227,7 @@ static void warn_of_requeue(const cairn_scheduler_command *command, char **argv)
     if (command == NULL || command->subcommands == NULL || argv[1] == NULL || strncasecmp(argv[1], "req", 3) != 0) {
         return;
     }
-    const int connection = cairn_agent_connect_for_container();
-
-    (void)CAIRN_SYSTEM_CALL(SYS_sendto, connection, text, strlen(text), MSG_NOSIGNAL, NULL, 0);
-    (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
+    cairn_agent_warn(text);
 }
 
 bool cairn_agent_belongs_to_script(void)

@@ -47,7 +47,12 @@ end_case
 
 what="a program in Go that gets an emulated id makes the run inexact"
 fresh
-cc -x c -o "$room/waiter" - <<<'const char symbol[] = "runtime.goexit"; int main(void) { return 0; }' || give_up "$what"
+cc -x c -o "$room/waiter" "-DFINDINGS=\"$dir/inexact\"" - <<'END' || give_up "$what"
+#include <stdio.h>
+#include <unistd.h>
+const char symbol[] = "runtime.goexit";
+int main(void) { return puts(access(FINDINGS, F_OK) == 0 ? "recorded" : "exact so far") < 0; }
+END
 cp "$room/waiter" "$room/other"
 # shellcheck disable=SC2016 # for the inner shell
 script=(sh -c 'echo 1 >log; until [ -e 1 ]; do sleep 0.05; done
@@ -58,6 +63,7 @@ touch "$work/1" && finish
 expect_code 88 "$what"
 expect_text "$err" 'NOT EXACT: waiter was given a process id from before a resume' "$what"
 expect_count "$err" 'given a process id' 1
+expect_text "$out" '^recorded$' "$what, before that program runs"
 
 what="a raw kill with signal 0 finds a process by its emulated id, until that has ended"
 fresh

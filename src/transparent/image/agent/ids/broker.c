@@ -88,6 +88,21 @@ int cairn_agent_connect_for_container(void)
     return (int)cairn_agent_result(result < 0 ? result : socket);
 }
 
+/* The owner passes on what its socket for containers gets as text, and then closes the connection. */
+void cairn_agent_warn(const char *text)
+{
+    char end = 0;
+
+    cairn_agent_defer();
+    const int connection = cairn_agent_connect_for_container();
+
+    if (REPEAT(CAIRN_SYSTEM_CALL(SYS_sendto, connection, text, strlen(text), MSG_NOSIGNAL, NULL, 0)) > 0) {
+        (void)REPEAT(CAIRN_SYSTEM_CALL(SYS_read, connection, &end, sizeof end));
+    }
+    (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
+    cairn_agent_allow();
+}
+
 /* Returns the owner's descriptor, or -1. */
 static int find_external(const cairn_tree_control *control, uint64_t id)
 {

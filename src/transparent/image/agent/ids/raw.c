@@ -8,7 +8,6 @@
 #include <link.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #define DIGITS "0123456789"
 
@@ -52,12 +51,7 @@ static void report(void)
                    CAIRN_INEXACT_LABEL "%.64s was given a process id from before a resume, which Cairn emulates. It is "
                                        "written in Go, and so does not find that process",
                    program_invocation_short_name);
-    cairn_agent_defer();
-    const int connection = cairn_agent_connect_for_container();
-
-    (void)CAIRN_SYSTEM_CALL(SYS_sendto, connection, text, strlen(text), MSG_NOSIGNAL, NULL, 0);
-    (void)CAIRN_SYSTEM_CALL(SYS_close, connection);
-    cairn_agent_allow();
+    cairn_agent_warn(text);
 }
 
 __attribute__((constructor)) static void examine_arguments(int argc, char **argv)
