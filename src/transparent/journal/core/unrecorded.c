@@ -13,11 +13,10 @@
 #include <errno.h>
 #include <stdlib.h>
 
+/* The directory must have an opener. */
 static const jn_source *maker_of(const jn_plan *plan, uint32_t directory)
 {
-    const uint32_t opener = plan->nodes[directory].opener;
-
-    return opener != 0 ? &plan->sources[plan->items[opener].source] : NULL;
+    return &plan->sources[plan->items[plan->nodes[directory].opener].source];
 }
 
 /* A lost entry follows the last one that the journal has, but the clocks of hosts differ. */
@@ -42,9 +41,9 @@ void jn_follow_omissions(jn_plan *plan, const jn_item *item)
     const jn_entry *entry = &item->entry;
     const jn_source *source = &plan->sources[item->source];
     const jn_slot *slot = &plan->slots[item->slot];
-    const jn_source *maker = maker_of(plan, slot->parent);
+    const jn_source *maker = plan->nodes[slot->parent].opener != 0 ? maker_of(plan, slot->parent) : source;
 
-    if (maker != NULL && maker != source && !slot->is_changed && entry->node.volume != 0 &&
+    if (maker != source && !slot->is_changed && entry->node.volume != 0 &&
         is_after_entries(maker, (int64_t)jn_min(entry->stamp, JN_END))) {
         take_for_new(plan, item->slot);
     }
