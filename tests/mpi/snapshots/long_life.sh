@@ -52,10 +52,11 @@ count_bytes() {
     awk '$2 !~ /snapshots\// { sum += $1 } END { print sum }' "$1"
 }
 
-# Prints the numbered files that are new in the second of three lists, and still in the third.
+# Prints the numbered files that are new in the second of three lists, and still in the third. A host
+# has one file of costs, which it creates on the first day that its journal is slow.
 list_survivors() {
     awk 'FNR == 1 { list++ } list < 3 && !($2 in first) { first[$2] = list }
-        list == 3 && first[$2] == 2 && $2 ~ /[0-9][^\/]*$/ && $2 !~ /consensus\// { print $2 }' "$@"
+        list == 3 && first[$2] == 2 && $2 ~ /[0-9][^\/]*$/ && $2 !~ /consensus\/|journal\/cost-/ { print $2 }' "$@"
 }
 
 live() {
