@@ -23,6 +23,7 @@
 #include "foundation/os/detour.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/given/given.h"
 #include "transparent/companion/awaited.h"
 #include "transparent/companion/build_tool.h"
 #include "transparent/companion/connections/connections.h"
@@ -186,6 +187,13 @@ static cairn_status mark_cut(companion *c, uint64_t attempt, cairn_journal_posit
     return cairn_journal_cut(c->journal, attempt, position, error);
 }
 
+/* A repeated `3>file` empties that file even if the program has closed it. It is filled again then, and so
+ * must not count as a finished output that has changed. */
+static void keep_marked(void *outputs, const char *path)
+{
+    cairn_outputs_mark(outputs, path, CAIRN_CHANGE_WRITES, 0);
+}
+
 /* The rank records. Memory, messages and files are all marked while the program is stopped, so they
  * show the same instant. */
 static cairn_status begin(void *context, uint64_t attempt)
@@ -212,6 +220,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     connections_cut(attempt);
     cairn_inputs_cut(c->inputs, attempt);
     cairn_outputs_cut(c->outputs, c->journal, attempt);
+    given_each_output(cairn_streams_given(c->streams), keep_marked, c->outputs);
     now.state = c->program.state;
     now.hook = now.state == PROGRAM_RUNS ? hook_flags() : 0;
     now.is_gone = c->program.tree != NULL && cairn_tree_is_program_gone(c->program.tree, &now.wait_status);

@@ -124,6 +124,11 @@ stop_line '$C bash job 3>result'
 run_line '$C bash job 3>result && cat result'
 expect_output "one two"
 
+prepare "the same after the program has closed it" 'echo one >&3; exec 3>&-; . ./gate a'
+stop_line '$C bash job 3>result'
+run_line '$C bash job 3>result && cat result'
+expect_output "one"
+
 prepare "the same line after a rename and a kill of Cairn" \
     'echo one >&3; . ./gate a; echo two >&3; mv result final; . ./gate b; echo three >&3'
 begin_line 'exec $C bash job 3>result'

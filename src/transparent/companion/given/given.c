@@ -516,7 +516,7 @@ cairn_status given_finish(given_set *set, cairn_error *error)
     return error->status;
 }
 
-/* The items stay in place while there is a program, so these two need no mutex. */
+/* The items stay in place while there is a program, so these functions need no mutex. */
 static bool is_at(const given_item *item, const char *path)
 {
     struct stat file;
@@ -546,4 +546,18 @@ bool given_is_untouched(const given_set *set, const char *link)
         }
     }
     return false;
+}
+
+void given_each_output(const given_set *set, void (*each)(void *context, const char *path), void *context)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; set != nullptr && i < set->count; i++) {
+        const given_item *const item = &set->items[i];
+
+        if (item->is_written && (item->state.flags & O_APPEND) == 0 &&
+            cairn_proc_fd_path(item->inlet.connection.theirs, path) && is_at(item, path)) {
+            each(context, path);
+        }
+    }
 }

@@ -25,6 +25,8 @@ bool given_load_pipe(given_set *set, uint64_t position);
 
 /* Whether the path has an empty file that given_begin will fill from that state. */
 bool given_will_refill(given_set *set, const char *path);
+/* Names the files that the program has written through its descriptors, except by appending. */
+void given_each_output(const given_set *set, void (*each)(void *context, const char *path), void *context);
 
 /* Connects the descriptors as they were in the loaded state, or else at the start of the run. */
 void given_begin(given_set *set, cairn_error *error);
