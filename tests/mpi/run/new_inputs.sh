@@ -29,18 +29,21 @@ row 'cat in/*/x.dat >/dev/null; ./sim 1' 'in/a/x.dat in/b/x.dat' 'in/a/plot.png 
 row 'cat */x.dat >/dev/null; ./sim 1' 'a/x.dat' 'plots/x.png README' b/x.dat
 row 'set -- in/*.dat; ./sim 1; cat "$@" >/dev/null' 'in/1.dat in/2.dat' 'in/0.png' in/3.dat
 
-# python_row LINE STATUS: the script reads a.txt and b.txt, and a note is saved beside it.
+# python_row NAMES STATUS NEW: the script reads those files, and NEW is saved beside it.
 python_row() {
     section "Python: $1"
-    create a.txt b.txt
+    create a.txt b.txt a/x.dat b/x.dat
     printf '%s\n' 'import glob, os' "[open(name).read() for name in $1]" 'os.system("./sim 1")' >"$work/job.py"
     stopped 1 'cairn /usr/bin/python3 job.py'
-    create notes.txt
+    create "$3"
     typed 'cairn /usr/bin/python3 job.py'
     expect_code "$2" "$what"
 }
 
 [ -x /usr/bin/python3 ] || { left_out "Python: it is not installed" && report; }
-python_row "('a.txt', \"b.txt\")" 0
-python_row "glob.glob('*.txt')" 2
+python_row "('a.txt', \"b.txt\")" 0 notes.txt
+python_row "glob.glob('*.txt')" 2 notes.txt
+python_row "('a/x.dat', os.path.join('b', 'x.dat'))" 0 backup/x.dat
+python_row "glob.glob('*/x.dat')" 0 plots/x.png
+python_row "glob.glob('*/x.dat')" 2 c/x.dat
 report

@@ -202,14 +202,17 @@ static mode_t type_if_new(const cairn_input_note *row, const cairn_strings *list
     return listed != NULL || changed_ns > row->origin.time_ns ? about.st_mode & S_IFMT : 0;
 }
 
-/* A new directory is a case if it has a file that the job has read in one of the listed directories.
- * Returns the name of that file, as seen from the listing, or NULL. */
+/* A new directory is a case if it has a file that the job has read in one of the listed directories. Beside
+ * a Python script it takes two of those, as in find_kinds. Returns the name of the file, as seen from the
+ * listing, or NULL. */
 static char *find_in_new_case(const cairn_input_list *list, const cairn_input_note *row, const cairn_strings *listed,
-                              const char *path, const char *entry)
+                              const cairn_pack *python, const char *path, const char *entry)
 {
     char prefix[CAIRN_PATH_BYTES];
     char name[CAIRN_PATH_BYTES];
     char file[CAIRN_PATH_BYTES];
+    char found[CAIRN_PATH_BYTES];
+    char first[CAIRN_PATH_BYTES] = ""; /* the first directory that has such a file */
 
     (void)cairn_listing_name_in(row->name, "", prefix);
     for (cairn_manifest_rows rows = {0}; cairn_manifest_next(list, &rows);) {
@@ -223,11 +226,18 @@ static char *find_in_new_case(const cairn_input_list *list, const cairn_input_no
         if (!cairn_listing_has(listed, name) || !is_read_after(list, rows.begin->name, row->origin.time_ns)) {
             continue;
         }
-        (void)cairn_path_format(name, NULL, "%s%s", entry, rest);
-        if (!is_known(list, cairn_listing_name_in(row->name, name, file)) &&
-            access(cairn_path_join(file, path, name), F_OK) == 0) {
-            return strdup(name);
+        if (python != nullptr && (is_quoted_in(python, name) || is_quoted_in(python, sibling))) {
+            continue;
         }
+        (void)cairn_path_format(found, NULL, "%s%s", entry, rest);
+        if (is_known(list, cairn_listing_name_in(row->name, found, file)) ||
+            access(cairn_path_join(file, path, found), F_OK) != 0) {
+            continue;
+        }
+        if (python == nullptr || (first[0] != '\0' && strcmp(first, name) != 0)) {
+            return strdup(found);
+        }
+        memcpy(first, name, sizeof first);
     }
     return NULL;
 }
@@ -264,15 +274,14 @@ char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_i
     cairn_names present = {0};
     cairn_strings kinds = {0};
     cairn_strings listed = {0};
-    cairn_pack python = {0};
+    cairn_pack code = {0};
     char *found = NULL;
 
     (void)cairn_dir_list(path, NULL, &present, NULL);
-    const bool is_for_imports = read_python(list, row, path, &present, &python);
+    const cairn_pack *const python = read_python(list, row, path, &present, &code) ? &code : nullptr;
     const bool has_copy = cairn_listing_recall(notes, row, &listed);
 
-    find_kinds(list, row, &present, is_for_imports ? &python : NULL, &kinds);
-    free(python.data);
+    find_kinds(list, row, &present, python, &kinds);
     if (has_copy && kinds.count == 0) {
         add_only_kind(row, &listed, &kinds);
     }
@@ -286,10 +295,11 @@ char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_i
 
         if (S_ISREG(type) && has_kind(&kinds, suffix_of(entry))) {
             found = strdup(entry);
-        } else if (S_ISDIR(type) && has_copy && !is_for_imports) {
-            found = find_in_new_case(list, row, &listed, path, entry);
+        } else if (S_ISDIR(type) && has_copy) {
+            found = find_in_new_case(list, row, &listed, python, path, entry);
         }
     }
+    free(code.data);
     cairn_strings_free(&listed);
     cairn_strings_free(&kinds);
     cairn_names_free(&present);
