@@ -220,12 +220,16 @@ static bool has_further_descriptors(const char *const *job)
     return has;
 }
 
-/* Named state needs a launcher, which would close `3>file`. A command that had none is then saved whole,
- * as in a script. An unfinished run keeps its engine. */
+/* For named state Cairn calls a launcher itself. That would close `3>file`, and leave out a command such
+ * as `timeout` before the user's launcher. Such a line is saved whole, as in a script. An unfinished run
+ * keeps its engine. */
 static bool must_run_whole(const run_settings *settings)
 {
-    if (run_is_launcher(settings->run.job) || settings->run.ranks > 0 || has_option_for_named_state(settings)) {
+    if (settings->run.ranks > 0 || has_option_for_named_state(settings)) {
         return false;
+    }
+    if (run_is_launcher(settings->run.job)) {
+        return cairn_typed_launcher(settings->run.job) != settings->run.job;
     }
     const run_stored stored = run_find_stored(settings);
 
