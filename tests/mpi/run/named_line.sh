@@ -74,6 +74,26 @@ typed "SEED=1 cairn --dir cairn-named mpirun -n 1 $named"
 expect_case 1 "$out" 1
 expect_text "$work/cairn-named/invocation.json" 'interval=7h' "$what"
 
+section "so it is with the word run"
+line="cairn run --dir cairn-named -n 1 $named"
+stopped 1 "SEED=1 $line"
+for other in "SEED=2 $line" "$line" 'cairn resume'; do
+    typed "$other"
+    expect_code 2 "$what: $other"
+    expect_text "$err" ' in .SEED' "$what: $other"
+done
+typed "SEED=1 $line"
+expect_case 1 "$out" 1
+
+for before in 'SEED=1 cairn timeout 1h' 'cairn SEED=1'; do
+    section "$before before the launcher"
+    line="$before mpirun -n 1 $named"
+    stopped 1 "$line"
+    typed "$line"
+    expect_code 0 "$what"
+    expect_case 1 "$out" 1
+done
+
 section "a rehearsal takes the launcher's line"
 typed "cairn rehearse --until 6 mpirun --oversubscribe -n 2 $(reachable "$jobs/heat") --size 16 --steps 10"
 expect_code 0 "$what"

@@ -35,12 +35,24 @@ typed 'SEED=1 cairn sh -c "exit \$SEED"; cairn resume'
 expect_code 2 "$what"
 expect_text "$err" 'would differ in .SEED' "$what"
 
-section "cairn run --dir names a changed value after a new login too"
+section "cairn run --dir refuses a changed value, and resumes with what a new login adds or lacks"
 line='cairn run --transparent -n 1 --dir cairn-sim -- ./sim'
-stopped 1 "$line" SEED=1
-typed "$line" SEED=2
+stopped 1 "$line" SEED=1 OLD=1
+typed "$line" SEED=2 OLD=1
+expect_code 2 "$what"
+expect_text "$err" 'differs from this command in .SEED' "$what"
+typed "$line" SEED=1 NEW=1
 expect_case 1 "$out" 1
-expect_text "$err" 'warning: .* continues, although .* in .SEED$' "$what"
+
+section "a variable of MPI counts, and one with Cairn's prefix unless it is an option"
+stopped 1 'cairn ./sim 1'
+for name in OMPI_MCA_coll CAIRN_CASE APPTAINER_BIND; do
+    typed "$name=basic cairn ./sim 1"
+    expect_code 2 "$what: $name"
+    expect_text "$err" "differs from this command in .$name" "$what"
+done
+typed 'CAIRN_KEEP=3 cairn ./sim 1'
+expect_case 1 "$out" 1
 
 section "cases that start at once, and resume in another order"
 ln -s held "$work/hold-2" && ln -s held "$work/hold-3"

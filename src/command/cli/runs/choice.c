@@ -427,8 +427,8 @@ static int check_named_resume(const runs_choice *c)
     return CAIRN_EXIT_USAGE;
 }
 
-/* The supervisor compares the arguments and the input. Batch scripts and servers rely on
- * `cairn run --dir` to resume in any environment, so a changed value only gets a warning there. */
+/* The supervisor compares the arguments and the input. Batch scripts and servers rely on `cairn run --dir`
+ * to resume in another session, whatever that brings along, so only the user's own changes count there. */
 static int check_given(runs_choice *c)
 {
     const cairn_run_options *const options = &c->settings->run;
@@ -445,16 +445,13 @@ static int check_given(runs_choice *c)
     }
     cairn_run_record *const record = gather(&o, c->dir);
 
-    if (record != NULL && !record->finished && (record->transparent > 0 || is_in_front) &&
+    if (record != NULL && !record->finished &&
         runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME) {
         o.difference = runs_command_compare_variables(&c->command, c->dir, record);
         weigh(c, &o);
     }
     cairn_run_record_free(record);
-    if (!is_in_front) {
-        if (o.difference.has_other_value) {
-            warn_of_kept_variables(c, &o);
-        }
+    if (!is_in_front && o.difference.likeness != RUNS_OTHER && !o.difference.is_by_user) {
         return RUN_CONTINUE;
     }
     const int status = follow(c, &o);
@@ -477,8 +474,8 @@ static bool works_elsewhere(const char *dir, char place[CAIRN_PATH_BYTES])
     return is_known && !cairn_is_same_directory(place, ".");
 }
 
-/* A workflow tool retries a task in a new directory, and looks for the results there. As with
- * variables, `cairn run --dir` only warns. The supervisor judges an old directory that is gone. */
+/* A workflow tool retries a task in a new directory, and looks for the results there. With
+ * the word `run`, Cairn only warns. The supervisor judges an old directory that is gone. */
 static int check_workdir(const runs_choice *c)
 {
     const cairn_run_options *const options = &c->settings->run;
@@ -570,7 +567,7 @@ static cairn_status publish_run(runs_choice *c, const char *run, bool resumes, c
         return CAIRN_OK;
     }
     memcpy(c->run, run, sizeof c->run);
-    if (!resumes && (is_default || is_typed_in_front(c) || c->settings->transparent || c->settings->script)) {
+    if (!resumes) {
         status = runs_variables_write(c->dir, run, &c->command.variables, error);
     }
     unlock(c);

@@ -35,11 +35,13 @@ static const char *const ignored[] = {
     /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
     "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
     "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
-    "CONDA_SHLVL CONDA_PREFIX_[0-9]* APPTAINER_* SINGULARITY_* ENROOT_* "
-    "SYSTEMD_* INVOCATION_ID JOURNAL_STREAM MANAGERPID MEMORY_PRESSURE_*",
-    /* The settings of Cairn and of its transport. */
-    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_*",
+    "CONDA_SHLVL CONDA_PREFIX_[0-9]* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM MANAGERPID MEMORY_PRESSURE_*",
+    /* The options of slurm/cairn.sh. */
+    "CAIRN_HOME CAIRN_LAUNCHER CAIRN_OUTPUT CAIRN_SERVICE",
 };
+
+/* The settings of MPI. A launcher gives its ranks new ones each time. */
+#define MPI_NAMES "OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_*"
 
 /* A session sets these by itself, so only a change within one session is the user's. */
 static const char session_names[] =
@@ -59,10 +61,10 @@ static const char session_names[] =
     "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT";
 
 /* A session may bring these along, as ssh does with the locale, a pod with renewed credentials, and a
- * site with the settings of its network. They are the user's if they were set after the session had begun. */
+ * site with its settings for MPI. They are the user's if they were set after the session had begun. */
 static const char personal_names[] =
     "LC_* *PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN "
-    "FI_* UCX_*";
+    "FI_* UCX_* APPTAINER_* SINGULARITY_* ENROOT_* CAIRN_* " MPI_NAMES;
 
 /* A new session changes these, but a user may also do so to get another result. */
 static const char volatile_names[] =
@@ -77,6 +79,7 @@ static const char activation_names[] =
 typedef struct surroundings {
     cairn_strings all; /* sorted */
     const char *excluded, *cpus;
+    bool is_rank; /* a launcher has started this process */
     const char *places[PLACES];
     char host[CAIRN_HOST_NAME_BYTES];
 } surroundings;
@@ -125,6 +128,17 @@ static bool is_of_batch_system(const char *variable)
             (!cairn_starts_with(variable, "FLUX_") || getenv("FLUX_URI") != NULL));
 }
 
+/* These are options, which apply to the resumed run. */
+static bool is_setting_of_cairn(const char *name)
+{
+    for (cairn_config setting = 0; setting < CONFIG_COUNT; setting++) {
+        if (strcmp(name, cairn_config_name(setting)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_ignored(const surroundings *around, const char *name, const char *variable)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(ignored); i++) {
@@ -135,6 +149,9 @@ static bool is_ignored(const surroundings *around, const char *name, const char 
     /* These could be parameters, unless GNU screen or a batch system has set them. */
     if ((matches(name, "WINDOW") && getenv("STY") != NULL) || strcmp(variable, "ENVIRONMENT=BATCH") == 0 ||
         (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
+        return true;
+    }
+    if (is_setting_of_cairn(name) || (around->is_rank && matches(name, MPI_NAMES))) {
         return true;
     }
     return matches(name, around->excluded) || is_port_of_service(around, name) ||
@@ -217,6 +234,7 @@ runs_variables runs_variables_describe(void)
                                 .has_all = 1};
     surroundings around = {.excluded = cairn_config_text(CONFIG_IGNORE_VARIABLES),
                            .cpus = cairn_scheduler_getenv(SCHEDULER_CPUS_PER_TASK),
+                           .is_rank = getenv("PMIX_RANK") != nullptr || getenv("PMI_RANK") != nullptr,
                            .places = {getenv("PWD"), getenv("TMPDIR"), job, around.host}};
     char name[NAME_BYTES];
 
@@ -351,8 +369,8 @@ static void compare_one(comparison *c, const char *before, const char *now)
         *difference = (runs_difference){.likeness = likeness};
         c->count = 0;
     }
-    if (likeness > RUNS_ALIKE && before != NULL && now != NULL) {
-        difference->has_other_value = true;
+    if (likeness > RUNS_ALIKE && ((before != NULL && now != NULL) || was_set(before) || was_set(now))) {
+        difference->is_by_user = true;
     }
     if (likeness == difference->likeness && ++c->count <= NAMED_MAX) {
         (void)cairn_text_append(difference->text, sizeof difference->text, "%s$%.50s", c->count > 1 ? ", " : "", name);

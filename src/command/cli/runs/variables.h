@@ -11,8 +11,8 @@
 
 typedef struct runs_difference {
     cairn_likeness likeness;
-    bool has_other_value; /* both commands have some variable, which the user may have changed */
-    char text[200];       /* completes "differs in"; "": there is nothing to tell the user */
+    bool is_by_user; /* it is more than variables that only one of the sessions has inherited */
+    char text[200];  /* completes "differs in"; "": there is nothing to tell the user */
 } runs_difference;
 
 typedef struct runs_variables {
