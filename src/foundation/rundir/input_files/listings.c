@@ -9,19 +9,18 @@
 
 #include <unistd.h>
 
-#define OF_WORKDIR   "./"
 #define SCRIPT_BYTES ((size_t)1 << 20)
 
 const char *cairn_listing_name(const cairn_input_notes *notes, const char *path, char buffer[static CAIRN_PATH_BYTES])
 {
     const char *const name = cairn_input_name_of(notes, path, buffer);
 
-    return name[0] != '\0' ? name : OF_WORKDIR;
+    return name[0] != '\0' ? name : CAIRN_LISTING_OF_WORKDIR;
 }
 
 const char *cairn_listing_name_in(const char *listing, const char *entry, char buffer[static CAIRN_PATH_BYTES])
 {
-    (void)cairn_path_format(buffer, NULL, "%s%s", strcmp(listing, OF_WORKDIR) != 0 ? listing : "", entry);
+    (void)cairn_path_format(buffer, NULL, "%s%s", strcmp(listing, CAIRN_LISTING_OF_WORKDIR) != 0 ? listing : "", entry);
     return buffer;
 }
 
@@ -96,7 +95,7 @@ bool cairn_listing_is_code(const char *name)
 
 static bool is_below_workdir(const cairn_input_note *row)
 {
-    return row->name[0] != '/' && strcmp(row->name, OF_WORKDIR) != 0;
+    return row->name[0] != '/' && strcmp(row->name, CAIRN_LISTING_OF_WORKDIR) != 0;
 }
 
 /* No pattern finds a hidden file. The working directory has programs and notes without a suffix. */
@@ -140,9 +139,29 @@ static bool is_quoted_in(const cairn_pack *code, const char *entry)
     return is_found;
 }
 
+static bool has_pattern_for(const cairn_pack *code, const char *suffix)
+{
+    char pattern[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(pattern, nullptr, "*%s", suffix);
+    return is_quoted_in(code, pattern);
+}
+
+/* The supervisor's rows have no date. */
+static bool is_argument(const cairn_input_list *list, const char *name)
+{
+    for (cairn_manifest_rows rows = cairn_manifest_find(list, name); rows.begin != rows.end; rows.begin++) {
+        if (rows.begin->kind == CAIRN_NOTED_READ && !cairn_manifest_is_dated_read(rows.begin)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Adds the suffixes of the data that the job has read after this listing. Python lists the directory
- * of its script for each import, so neither a single file there nor one that the script names shows that
- * the job has chosen by it. `python` is NULL without such a script. */
+ * of its script for each import. So a file there that the script or the command names does not show that
+ * the job has chosen by the listing, and a single other one only with a pattern such as "*.csv".
+ * `python` is NULL without such a script. */
 static void find_kinds(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present,
                        const cairn_pack *python, cairn_strings *kinds)
 {
@@ -158,8 +177,8 @@ static void find_kinds(const cairn_input_list *list, const cairn_input_note *row
         }
         if (python == NULL) {
             cairn_strings_add(kinds, "%s", suffix);
-        } else if (!is_quoted_in(python, present->names[i])) {
-            cairn_strings_add(has_kind(&seen, suffix) ? kinds : &seen, "%s", suffix);
+        } else if (!is_quoted_in(python, present->names[i]) && !is_argument(list, name)) {
+            cairn_strings_add(has_kind(&seen, suffix) || has_pattern_for(python, suffix) ? kinds : &seen, "%s", suffix);
         }
     }
     cairn_strings_free(&seen);
@@ -169,7 +188,7 @@ static void find_kinds(const cairn_input_list *list, const cairn_input_note *row
  * files of a single kind. */
 static void add_only_kind(const cairn_input_note *row, const cairn_strings *listed, cairn_strings *kinds)
 {
-    bool is_uniform = listed->count > 1 && is_below_workdir(row);
+    bool is_uniform = listed->count > 0 && is_below_workdir(row);
 
     for (size_t i = 0; is_uniform && i < listed->count; i++) {
         is_uniform = may_be_data(row, listed->items[i]) && suffix_of(listed->items[i])[0] != '\0' &&
@@ -226,7 +245,8 @@ static char *find_in_new_case(const cairn_input_list *list, const cairn_input_no
         if (!cairn_listing_has(listed, name) || !is_read_after(list, rows.begin->name, row->origin.time_ns)) {
             continue;
         }
-        if (python != nullptr && (is_quoted_in(python, name) || is_quoted_in(python, sibling))) {
+        if (python != nullptr &&
+            (is_quoted_in(python, name) || is_quoted_in(python, sibling) || is_argument(list, rows.begin->name))) {
             continue;
         }
         (void)cairn_path_format(found, NULL, "%s%s", entry, rest);
@@ -279,7 +299,7 @@ char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_i
 
     (void)cairn_dir_list(path, NULL, &present, NULL);
     const cairn_pack *const python = read_python(list, row, path, &present, &code) ? &code : nullptr;
-    const bool has_copy = cairn_listing_recall(notes, row, &listed);
+    const bool has_copy = notes != nullptr && cairn_listing_recall(notes, row, &listed);
 
     find_kinds(list, row, &present, python, &kinds);
     if (has_copy && kinds.count == 0) {

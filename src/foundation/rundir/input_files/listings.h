@@ -6,6 +6,8 @@
 #include "foundation/base/string_list.h"
 #include "foundation/rundir/input_files/notes.h"
 
+#define CAIRN_LISTING_OF_WORKDIR "./"
+
 /* The name of the rows of the directory with this real path, which ends with a slash. */
 const char *cairn_listing_name(const cairn_input_notes *notes, const char *path, char buffer[static CAIRN_PATH_BYTES]);
 /* The name that an entry of that directory has in the manifest. Returns `buffer`. */
@@ -21,7 +23,8 @@ bool cairn_listing_recall(const cairn_input_notes *notes, const cairn_input_note
 /* Whether the name has the suffix of a script or a library. */
 bool cairn_listing_is_code(const char *name);
 /* Looks for a file that the directory at `path` has gained since this listing, and that is like the
- * data which the job has read there afterwards. Returns its entry, which the caller frees, or NULL. */
+ * data which the job has read there afterwards. Returns its entry, which the caller frees, or NULL.
+ * Without `notes` there is no copy of the listing. */
 char *cairn_listing_find_new_input(const cairn_input_notes *notes, const cairn_input_list *list,
                                    const cairn_input_note *row, const char *path);
 
