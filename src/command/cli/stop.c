@@ -31,6 +31,7 @@
 #define TIMEOUT_SECONDS 120 /* the default is at least this */
 #define MARGIN_SECONDS  90
 #define POLL_SECONDS    0.1
+#define START_SECONDS   5.0 /* for a supervisor that has just locked DIR to prepare for requests */
 
 typedef struct stop_settings {
     double timeout; /* < 0: the default */
@@ -53,7 +54,7 @@ static const cairn_usage_row rows[] = {
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
-    {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
+    {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run, or plain mpirun runs the job"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written, or is another user's; with --strict, the run has ended without a "
                               "last snapshot; the run cannot be saved now, and goes on"},
@@ -184,6 +185,13 @@ static cairn_status request(const char *dir, const stop_settings *settings, cair
     return cairn_stop_write_saved(dir, error);
 }
 
+/* Only a supervisor reads the request. */
+static bool lacks_supervisor(const char *dir)
+{
+    return cairn_rundir_has(dir, RUNDIR_RECORD) && !cairn_rundir_has(dir, RUNDIR_INVOCATION) &&
+           !cairn_rundir_has(dir, RUNDIR_SNAPSHOT_REQUESTS);
+}
+
 /* The run has `declined` so many stops before this one. */
 static int await_end(const char *dir, const stop_settings *settings, size_t declined)
 {
@@ -201,6 +209,12 @@ static int await_end(const char *dir, const stop_settings *settings, size_t decl
             fprintf(stderr, "cairn: stop: %s: still running after %g s (%s); the request remains\n", dir, timeout,
                     holder.text);
             return CAIRN_EXIT_AGAIN;
+        }
+        if (cairn_monotonic() - started > START_SECONDS && lacks_supervisor(dir)) {
+            (void)cairn_stop_clear(dir);
+            fprintf(stderr, "cairn: stop: %s: the job runs under plain mpirun: send that process SIGUSR2 instead\n",
+                    dir);
+            return CAIRN_EXIT_FAILURE;
         }
         const bool is_cleared = !is_requested(dir);
 
