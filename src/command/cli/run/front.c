@@ -221,19 +221,24 @@ static bool has_further_descriptors(const char *const *job)
 }
 
 /* For named state Cairn calls a launcher itself. That would close `3>file`, and leave out a command such
- * as `timeout` before the user's launcher. Such a line is saved whole, as in a script. An unfinished run
- * keeps its engine. */
+ * as `timeout` before the user's launcher. And the files of a wrapper would not roll back. Such a line is
+ * saved whole, as in a script. An unfinished run keeps its engine. */
 static bool must_run_whole(const run_settings *settings)
 {
-    if (settings->run.ranks > 0 || has_option_for_named_state(settings)) {
+    const char *const *const job = settings->run.job;
+
+    if (has_option_for_named_state(settings)) {
         return false;
     }
-    if (run_is_launcher(settings->run.job)) {
-        return cairn_typed_launcher(settings->run.job) != settings->run.job;
+    if (run_program_links(*run_program_of(job)) != RUN_LINKS_CAIRN) {
+        return run_find_stored(settings) != RUN_STORED_NAMED_STATE;
+    }
+    if (run_is_launcher(job) || settings->run.ranks > 0) {
+        return run_is_launcher(job) && cairn_typed_launcher(job) != job;
     }
     const run_stored stored = run_find_stored(settings);
 
-    return stored == RUN_STORED_SCRIPT || (stored == RUN_STORED_NOTHING && has_further_descriptors(settings->run.job));
+    return stored == RUN_STORED_SCRIPT || (stored == RUN_STORED_NOTHING && has_further_descriptors(job));
 }
 
 static int start_in_front(run_settings *settings)

@@ -29,9 +29,7 @@ static bool continues_work(const run_settings *settings)
     const cairn_run_options *const options = &settings->run;
     cairn_run_record *record = NULL;
 
-    if (options->is_resume || options->start_over ||
-        !(settings->is_in_front || settings->is_named_in_front || settings->transparent || settings->script) ||
-        cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
+    if (options->is_resume || options->start_over || cairn_run_record_read(options->dir, &record, NULL) != CAIRN_OK) {
         return false;
     }
     const bool continues = cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
