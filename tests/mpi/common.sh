@@ -79,6 +79,8 @@ test_setting FI_PROVIDER=tcp
 test_setting HWLOC_PLUGINS_PATH=/nonexistent HWLOC_COMPONENTS=-linux:pci,-linux:io
 # The mocks of tests/mpi/preload are for Cairn's own processes too.
 test_setting CAIRN_OWN_PRELOAD=/preload_
+# Variables switch the mocks on, and a run that one has disturbed resumes without it.
+test_setting 'CAIRN_IGNORE_VARIABLES=*'
 # Protocol cores are held to their invariants after each step.
 test_setting CAIRN_CHECK=1
 # Several jobs share few cores, and each rank would spin in MPI until the last one has begun.

@@ -84,7 +84,7 @@ ended=$(sed 's/.*"ended":"\([^Z]*\).*/\1/' "$room/json")
 [[ $before < $ended && ! $after < $ended ]] || fail "$what: at $ended, and not between $before and $after"
 
 what=finished
-CAIRN_IGNORE_VARIABLES='LINGER*,LD_PRELOAD' run "$cairn" run "${heat[@]}"
+run "$cairn" run "${heat[@]}"
 expect_code 0 "$what"
 expect_status cairn-heat '"state":"finished"' '"exit_status":0' '"fraction":1\.0' '"resume":null' \
     "\"time\":\"${ended}Z\",\"cause\":\"cairn .process"

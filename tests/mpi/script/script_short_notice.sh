@@ -57,7 +57,6 @@ kill_at() {
     expect_intact
 }
 
-export CAIRN_IGNORE_VARIABLES=GATE_AT
 kill_at 1 '*-000000.h5.*'
 kill_at 1 'snapshot.h5.*'
 kill_at 0 'snapshot.h5.*'

@@ -369,7 +369,9 @@ static void compare_one(comparison *c, const char *before, const char *now)
         *difference = (runs_difference){.likeness = likeness};
         c->count = 0;
     }
-    if (likeness > RUNS_ALIKE && ((before != NULL && now != NULL) || was_set(before) || was_set(now))) {
+    const bool is_only_inherited = (before == nullptr || now == nullptr) && !was_set(before) && !was_set(now);
+
+    if (likeness > RUNS_ALIKE && !is_only_inherited && !matches(name, volatile_names)) {
         difference->is_by_user = true;
     }
     if (likeness == difference->likeness && ++c->count <= NAMED_MAX) {

@@ -11,7 +11,7 @@
 
 typedef struct runs_difference {
     cairn_likeness likeness;
-    bool is_by_user; /* it is more than variables that only one of the sessions has inherited */
+    bool is_by_user; /* it is more than PATH and the like, or what only one session has inherited */
     char text[200];  /* completes "differs in"; "": there is nothing to tell the user */
 } runs_difference;
 
