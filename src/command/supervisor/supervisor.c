@@ -572,9 +572,6 @@ static int launch_once(supervisor *s)
     if (s->program.notes_opens && cairn_opened_check(&s->run, s->has_launched, &error) != CAIRN_OK) {
         return refuse_inputs(s, &error);
     }
-    if (s->program.notes_opens && cairn_outputs_prepare(&s->run, &error) != CAIRN_OK) {
-        return fail(s, &error, cairn_exit_code(error.status));
-    }
     if (cairn_risk_go_back(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
@@ -593,6 +590,9 @@ static int launch_once(supervisor *s)
         cairn_output_pass_others(s->output, plan.number == 0 || !cairn_undo_files_has_joined(&s->run));
     }
     cairn_status status = count_launch(s, &error);
+    if (status == CAIRN_OK && s->program.notes_opens) { /* that has listed the files of stopped runs */
+        status = cairn_outputs_prepare(&s->run, &error);
+    }
     if (status == CAIRN_OK) {
         monitor = cairn_monitor_new(&plan, s->run.newest_snapshot, &s->control, &s->progress);
         status = monitor != NULL ? cairn_launch_start(&launch, &plan, &s->console, &error)

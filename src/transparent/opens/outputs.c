@@ -4,7 +4,10 @@
  * loses its mark, since the program writes that one anew.
  *
  * While the run has a snapshot, a process that would empty a marked file in its setup exits instead, and
- * leaves the file's name for the supervisor. A mark is an empty file, so a spare sees it on any host. */
+ * leaves the file's name for the supervisor. A mark is an empty file, so a spare sees it on any host.
+ *
+ * The supervisor marks the files of a stopped run of the same program, in a directory of their own. A process
+ * exits as well if it would change one of those other than by appending. */
 #include "transparent/opens/outputs.h"
 
 #include "foundation/os/path.h"
@@ -21,29 +24,15 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define KEY_DIGITS 16
 #define REMEMBERED 1024
 
 static char directory[CAIRN_PATH_BYTES]; /* set before main; empty if no output is guarded */
+static char foreign[CAIRN_PATH_BYTES];   /* the same; empty if no stopped run has files here */
 static _Atomic bool is_in_setup;
 static _Atomic pid_t rank_pid;                  /* of this process, once it has passed a safe point */
 static _Atomic uint64_t remembered[REMEMBERED]; /* the keys that it has marked */
 
 /* ---------------------------------------------------------------- the directory */
-
-typedef struct mark {
-    char name[KEY_DIGITS + 1];
-} mark;
-
-static mark mark_of(uint64_t key)
-{
-    mark m = {};
-
-    for (int i = 0; i < KEY_DIGITS; i++) { /* snprintf would need a large stack */
-        m.name[i] = "0123456789abcdef"[(key >> (4 * i)) & 0xf];
-    }
-    return m;
-}
 
 /* For openat, faccessat and unlinkat. The directory is opened each time, since the program may close
  * descriptors that it does not know. */
@@ -81,12 +70,41 @@ static void add_mark(int fd)
 {
     const uint64_t key = cairn_opens_key_of(fd);
 
-    if (key != 0 && remembered[key % REMEMBERED] != key && create(mark_of(key).name, "")) {
+    if (key != 0 && remembered[key % REMEMBERED] != key && create(cairn_open_mark_of(key).name, "")) {
         remembered[key % REMEMBERED] = key;
     }
 }
 
 /* ---------------------------------------------------------------- the program's opens */
+
+void cairn_outputs_before_writing(int fd)
+{
+    const int saved = errno;
+    const long marks = foreign[0] != '\0' ? syscall(SYS_openat, AT_FDCWD, foreign, O_PATH | O_CLOEXEC) : -1;
+
+    if (marks >= 0) {
+        const cairn_open_mark mark = cairn_open_mark_of(cairn_opens_key_of(fd));
+
+        if (syscall(SYS_faccessat, marks, mark.name, F_OK) == 0) {
+            (void)syscall(SYS_linkat, marks, mark.name, marks, CAIRN_OUTPUTS_REFUSED, 0);
+            _exit(CAIRN_EXIT_CANNOT_WRITE);
+        }
+        (void)syscall(SYS_close, marks);
+    }
+    errno = saved;
+}
+
+void cairn_outputs_before_overwriting(int base, const char *path, int flags)
+{
+    const int saved = errno;
+    const long fd = foreign[0] != '\0' ? syscall(SYS_openat, base, path, flags | O_PATH | O_CLOEXEC) : -1;
+
+    if (fd >= 0) {
+        cairn_outputs_before_writing((int)fd);
+        (void)syscall(SYS_close, fd);
+    }
+    errno = saved;
+}
 
 void cairn_outputs_before_emptying(int base, const char *path)
 {
@@ -99,13 +117,13 @@ void cairn_outputs_before_emptying(int base, const char *path)
         const uint64_t key = has_bytes ? cairn_opens_key_of((int)fd) : 0;
 
         (void)syscall(SYS_close, fd);
-        if (key != 0 && is_in_setup && exists(mark_of(key).name) && exists(CAIRN_OUTPUTS_SAVED)) {
+        if (key != 0 && is_in_setup && exists(cairn_open_mark_of(key).name) && exists(CAIRN_OUTPUTS_SAVED)) {
             (void)create(CAIRN_OUTPUTS_REFUSED, path);
             _exit(CAIRN_EXIT_NO_SNAPSHOT);
         }
         if (key != 0) {
             remembered[key % REMEMBERED] = 0;
-            (void)call_on_entry(SYS_unlinkat, mark_of(key).name, 0);
+            (void)call_on_entry(SYS_unlinkat, cairn_open_mark_of(key).name, 0);
         }
     }
     errno = saved;
@@ -168,6 +186,9 @@ __attribute__((constructor)) static void begin(void)
         is_in_setup = strtoull(cut, NULL, 10) == UINT64_MAX;
         if (access(cairn_path_join(directory, opens, CAIRN_OUTPUTS), F_OK) != 0) {
             directory[0] = '\0';
+        }
+        if (access(cairn_path_join(foreign, opens, CAIRN_OPENS_FOREIGN), F_OK) != 0) {
+            foreign[0] = '\0';
         }
     }
     errno = saved;

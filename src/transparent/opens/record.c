@@ -24,6 +24,7 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/utsname.h>
+#include <time.h>
 #include <unistd.h>
 #include <xxhash.h>
 
@@ -260,6 +261,35 @@ bool cairn_opens_note_read(int base, const char *path, int fd)
     }
     errno = saved;
     return has_bytes;
+}
+
+/* The time is no part of what makes a record new, since the first listing counts. */
+void cairn_opens_note_listing(int base, const char *path)
+{
+    const int saved = errno;
+    cairn_open_record record = {.mark = CAIRN_OPENS_MARK, .kind = CAIRN_OPEN_LISTING};
+    scratch *const s = log_path[0] != '\0' && last_cut == IN_SETUP ? take_scratch() : nullptr;
+    struct stat about;
+    struct timespec now;
+
+    if (s == nullptr) {
+        return;
+    }
+    const long fd = syscall(SYS_openat, base, path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    const bool is_found = fd >= 0 && fstat((int)fd, &about) == 0 && find_path_of((int)fd, s->real);
+
+    if (is_found && is_of_user(s->real) && is_new(&record, &about, s->real) && extend(s->real, "/", 1)) {
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        record.number = ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
+        memcpy(s->given, s->real, sizeof s->given);
+        s->is_given_absolute = false;
+        (void)append(record, s);
+    }
+    if (fd >= 0) {
+        (void)syscall(SYS_close, fd);
+    }
+    give_back(s);
+    errno = saved;
 }
 
 /* `s->given` is set. A call on a directory that is not moved has failed, or concerns only an empty one. */

@@ -16,6 +16,8 @@ typedef enum cairn_opens_reach {
 
 /* The program has opened `path` as `fd`. Returns whether that is a file with any bytes. */
 bool cairn_opens_note_read(int base, const char *path, int fd);
+/* The program lists this directory. */
+void cairn_opens_note_listing(int base, const char *path);
 /* Does nothing if there is no such file. */
 void cairn_opens_note_change(int base, const char *path, cairn_opens_reach reach);
 /* The program writes to this descriptor's file. */

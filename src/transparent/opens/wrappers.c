@@ -11,8 +11,10 @@
 #include "transparent/opens/record.h"
 
 #include <aio.h>
+#include <dirent.h>
 #include <dlfcn.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -45,6 +47,9 @@ static bool changes(int flags)
 
 static void before_open(int base, const char *path, int flags)
 {
+    if ((flags & O_TRUNC) != 0 || (flags & (O_ACCMODE | O_APPEND | O_EXCL)) == O_WRONLY) {
+        cairn_outputs_before_overwriting(base, path, 0);
+    }
     if ((flags & O_TRUNC) != 0) {
         cairn_outputs_before_emptying(base, path);
     }
@@ -112,7 +117,10 @@ static int flags_of(const char *mode)
     if (mode[0] == 'w') {
         return O_WRONLY | (strchr(mode, 'x') != NULL ? O_EXCL : O_TRUNC);
     }
-    return mode[0] == 'r' && strchr(mode, '+') == NULL ? O_RDONLY : O_WRONLY;
+    if (mode[0] == 'a') {
+        return O_WRONLY | O_APPEND;
+    }
+    return strchr(mode, '+') == NULL ? O_RDONLY : O_WRONLY;
 }
 
 #define WRAP_STREAM(name, parameters, ...)                                                                             \
@@ -127,12 +135,49 @@ static int flags_of(const char *mode)
         return opened;                                                                                                 \
     }
 
+/* ---------------------------------------------------------------- listings */
+
+#define WRAP_LISTING(type, name, base, path, parameters, ...)                                                          \
+    WRAPPER type name parameters                                                                                       \
+    {                                                                                                                  \
+        cairn_opens_note_listing(base, path);                                                                          \
+        return NEXT(name)(__VA_ARGS__);                                                                                \
+    }
+
+#define WRAP_SCAN(name, entry)                                                                                         \
+    WRAP_LISTING(int, name, AT_FDCWD, path,                                                                            \
+                 (const char *path, struct entry ***list, int (*select)(const struct entry *),                         \
+                  int (*compare)(const struct entry **, const struct entry **)),                                       \
+                 path, list, select, compare)
+
+/* glob calls no wrapper. It lists the directory that precedes the first wildcard. */
+static void before_glob(const char *pattern)
+{
+    const size_t plain = strcspn(pattern, "*?[");
+    const char *const slash = memrchr(pattern, '/', plain);
+
+    if (pattern[plain] != '\0') {
+        char *const directory = slash != nullptr ? strndup(pattern, (size_t)(slash - pattern) + 1) : nullptr;
+
+        cairn_opens_note_listing(AT_FDCWD, slash != nullptr ? directory : ".");
+        free(directory);
+    }
+}
+
+#define WRAP_GLOB(name)                                                                                                \
+    WRAPPER int name(const char *pattern, int flags, int (*on_error)(const char *, int), name##_t *found)              \
+    {                                                                                                                  \
+        before_glob(pattern);                                                                                          \
+        return NEXT(name)(pattern, flags, on_error, found);                                                            \
+    }
+
 /* ---------------------------------------------------------------- changes */
 
 static void before_write(int fd)
 {
     if (fd >= 0 && fd < DESCRIPTORS && is_undecided[fd]) {
         is_undecided[fd] = false;
+        cairn_outputs_before_writing(fd);
         cairn_opens_note_write(fd);
     }
 }
@@ -144,9 +189,19 @@ static void before_write(int fd)
         return NEXT(name)(__VA_ARGS__);                                                                                \
     }
 
+/* It also destroys what a file has that was opened for appending. */
+#define WRAP_CUT(name, type)                                                                                           \
+    WRAPPER int name(int fd, type size)                                                                                \
+    {                                                                                                                  \
+        cairn_outputs_before_writing(fd);                                                                              \
+        before_write(fd);                                                                                              \
+        return NEXT(name)(fd, size);                                                                                   \
+    }
+
 #define WRAP_NAME(name, base, reach, parameters, ...)                                                                  \
     WRAPPER int name parameters                                                                                        \
     {                                                                                                                  \
+        cairn_outputs_before_overwriting(base, path, (reach) == CAIRN_OPENS_NAME ? O_NOFOLLOW : 0);                    \
         cairn_opens_note_change(base, path, reach);                                                                    \
         const int result = NEXT(name)(__VA_ARGS__);                                                                    \
                                                                                                                        \
@@ -160,6 +215,8 @@ static void before_write(int fd)
 #define WRAP_RENAME(name, base_of_from, base_of_to, parameters, ...)                                                   \
     WRAPPER int name parameters                                                                                        \
     {                                                                                                                  \
+        cairn_outputs_before_overwriting(base_of_from, from, O_NOFOLLOW);                                              \
+        cairn_outputs_before_overwriting(base_of_to, to, O_NOFOLLOW);                                                  \
         cairn_opens_note_change(base_of_from, from, CAIRN_OPENS_TREE);                                                 \
         cairn_opens_note_change(base_of_to, to, CAIRN_OPENS_NAME);                                                     \
         const int result = NEXT(name)(__VA_ARGS__);                                                                    \
@@ -182,14 +239,21 @@ WRAP_STREAM(fopen64, (const char *path, const char *mode), path, mode)
 WRAP_STREAM(freopen, (const char *path, const char *mode, FILE *stream), path, mode, stream)
 WRAP_STREAM(freopen64, (const char *path, const char *mode, FILE *stream), path, mode, stream)
 
+WRAP_LISTING(DIR *, opendir, AT_FDCWD, path, (const char *path), path)
+WRAP_LISTING(DIR *, fdopendir, fd, ".", (int fd), fd)
+WRAP_SCAN(scandir, dirent)
+WRAP_SCAN(scandir64, dirent64)
+WRAP_GLOB(glob)
+WRAP_GLOB(glob64)
+
 WRAP_WRITE(ssize_t, write, fd, (int fd, const void *data, size_t bytes), fd, data, bytes)
 WRAP_WRITE(ssize_t, pwrite, fd, (int fd, const void *data, size_t bytes, off_t at), fd, data, bytes, at)
 WRAP_WRITE(ssize_t, pwrite64, fd, (int fd, const void *data, size_t bytes, off64_t at), fd, data, bytes, at)
 WRAP_WRITE(ssize_t, writev, fd, (int fd, const struct iovec *parts, int count), fd, parts, count)
 WRAP_WRITE(ssize_t, pwritev, fd, (int fd, const struct iovec *parts, int count, off_t at), fd, parts, count, at)
 WRAP_WRITE(ssize_t, pwritev64, fd, (int fd, const struct iovec *parts, int count, off64_t at), fd, parts, count, at)
-WRAP_WRITE(int, ftruncate, fd, (int fd, off_t size), fd, size)
-WRAP_WRITE(int, ftruncate64, fd, (int fd, off64_t size), fd, size)
+WRAP_CUT(ftruncate, off_t)
+WRAP_CUT(ftruncate64, off64_t)
 WRAP_WRITE(int, aio_write, request->aio_fildes, (struct aiocb * request), request)
 WRAP_WRITE(FILE *, fdopen, changes(flags_of(mode)) ? fd : -1, (int fd, const char *mode), fd, mode)
 WRAP_WRITE(void *, mmap, SHARED(fd), (void *start, size_t bytes, int protection, int flags, int fd, off_t at), start,

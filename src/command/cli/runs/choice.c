@@ -584,7 +584,7 @@ static cairn_status on_launch(void *context, const char *run, bool resumes, cair
     runs_choice *const c = context;
     const cairn_status status = publish_run(c, run, resumes, error);
 
-    if (status != CAIRN_OK || !(c->settings->transparent || c->settings->script)) {
+    if (status != CAIRN_OK || !(c->usual[0] != '\0' || c->settings->transparent || c->settings->script)) {
         return status;
     }
     if (c->may_overwrite) {

@@ -1,5 +1,6 @@
 #include "command/cli/runs/contested.h"
 
+#include "command/supervisor/input_files/opened.h"
 #include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/places.h"
@@ -98,9 +99,15 @@ static void add_files_of(cairn_input_notes *notes, const char *other, bool may_o
 {
     char path[CAIRN_PATH_BYTES];
     cairn_input_list list = {0};
+    cairn_run_record *record = nullptr;
 
-    contest(other, path);
-    (void)cairn_input_list_add_file(&list, path, NULL);
+    if (cairn_run_record_read(other, &record, nullptr) == CAIRN_OK && record->transparent == 0) {
+        cairn_opened_list_outputs(other, record->run, &list);
+    } else {
+        contest(other, path);
+        (void)cairn_input_list_add_file(&list, path, NULL);
+    }
+    cairn_run_record_free(record);
     for (size_t i = 0; i < list.count; i++) {
         list.items[i].target = other;
         list.items[i].kind = may_overwrite ? CAIRN_NOTED_APPENDED : CAIRN_NOTED_CONTESTED;

@@ -10,6 +10,7 @@
 #include "foundation/os/host.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/inexact.h"
+#include "foundation/rundir/input_files/listings.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/opens.h"
 #include "foundation/rundir/paths.h"
@@ -24,7 +25,7 @@
 #define MISSING "cannot be found or read"
 
 typedef struct reading {
-    const cairn_run *run;
+    const cairn_run *run;  /* nullptr: no reads are wanted */
     bool is_unasked;       /* nobody has typed a command for this launch */
     bool is_here;          /* the file that is being read is this host's */
     cairn_input_list rows; /* `way` is the record's kind, and `host` is 0 for this one */
@@ -34,6 +35,9 @@ typedef struct reading {
 
 static bool is_repeated(const reading *r, const cairn_open_record *record)
 {
+    if (r->run == nullptr) {
+        return false;
+    }
     switch (record->kind) {
     case CAIRN_OPEN_STEP:
         return record->number >= r->run->newest_snapshot;
@@ -71,6 +75,11 @@ static bool add_record(reading *r, const char *begin, const char *end)
     if (record.kind == CAIRN_OPEN_CHANGE) {
         return add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = given}) &&
                add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = real});
+    }
+    if (record.kind == CAIRN_OPEN_LISTING) {
+        return add_row(r, (cairn_input_note){.kind = CAIRN_NOTED_LISTING,
+                                             .name = real[0] != '\0' ? real : CAIRN_LISTING_OF_WORKDIR,
+                                             .origin = {.time_ns = record.number}});
     }
     const cairn_file_facts facts = {.size = record.size, .modified_ns = record.modified_ns, .digest = record.digest};
     const cairn_input_note row = {.kind = CAIRN_NOTED_READ,
@@ -195,6 +204,36 @@ static cairn_status compare(const reading *r, cairn_error *error)
     return CAIRN_OK;
 }
 
+/* The rule is that of other runs (listings.h), for which each read needs its real name and a later time. */
+static cairn_status find_new_input(reading *r, cairn_error *error)
+{
+    char name[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    for (cairn_input_note *row = r->rows.items; row < r->rows.items + r->rows.count; row++) {
+        if (row->kind == CAIRN_NOTED_READ) {
+            row->name = row->target;
+            row->origin = (cairn_note_origin){.writer = 1, .time_ns = UINT64_MAX};
+        }
+    }
+    qsort(r->rows.items, r->rows.count, sizeof *r->rows.items, cairn_input_note_order);
+    for (cairn_manifest_rows rows = {}; status == CAIRN_OK && cairn_manifest_next(&r->rows, &rows);) {
+        const cairn_input_note *const first = rows.begin;
+        char *const entry = first->kind == CAIRN_NOTED_LISTING
+                                ? cairn_listing_find_new_input(nullptr, &r->rows, first, first->name)
+                                : nullptr;
+
+        if (entry != nullptr && !is_own(r, cairn_listing_name_in(first->name, entry, name))) {
+            status = cairn_fail(error, CAIRN_E_MISMATCH,
+                                "the input file %.200s is new, and the program lists its directory again. Move it "
+                                "away and resume, or add --force to go on with it; to begin anew: --start-over",
+                                name);
+        }
+        free(entry);
+    }
+    return status;
+}
+
 /* Without this file a rank could not tell of a lost record, but the run need not stop for that. */
 static cairn_status prepare_directory(const char *directory, cairn_error *error)
 {
@@ -250,8 +289,32 @@ cairn_status cairn_opened_check(const cairn_run *run, bool is_relaunch, cairn_er
     if (status == CAIRN_OK) {
         status = compare(&r, error);
     }
+    if (status == CAIRN_OK && r.rows.count > 0) {
+        status = find_new_input(&r, error);
+    }
     cairn_input_list_free(&r.rows);
     return status == CAIRN_OK ? prepare_directory(directory, error) : status;
+}
+
+void cairn_opened_list_outputs(const char *dir, const char *run, cairn_input_list *list)
+{
+    reading r = {};
+    char directory[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)cairn_rundir_of_run(directory, dir, run, RUNDIR_OPENS, nullptr);
+    (void)read_records(&r, directory, &(cairn_error){});
+    *list = r.rows;
+    list->count = 0;
+    for (size_t i = 0; i < r.rows.count; i++) {
+        const cairn_input_note row = r.rows.items[i];
+        const bool is_further = list->count == 0 || strcmp(row.name, list->items[list->count - 1].name) != 0;
+
+        if (row.kind == CAIRN_NOTED_WRITTEN && is_further && row.name[0] != '/' && lstat(row.name, &about) == 0 &&
+            S_ISREG(about.st_mode) && about.st_size > 0) {
+            list->items[list->count++] = row;
+        }
+    }
 }
 
 /* ---------------------------------------------------------------- spares */

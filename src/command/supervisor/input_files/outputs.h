@@ -1,5 +1,6 @@
 /* In a run of named state that has no journal, the ranks refuse to empty the run's output in a repeated
- * setup (transparent/opens/outputs.c). The supervisor switches that on, and reports their refusal. */
+ * setup (transparent/opens/outputs.c). In any such run they refuse to overwrite the files of a stopped one.
+ * The supervisor switches both on, and reports their refusal. */
 #ifndef CAIRN_SUPERVISOR_INPUT_FILES_OUTPUTS_H
 #define CAIRN_SUPERVISOR_INPUT_FILES_OUTPUTS_H
 

@@ -634,10 +634,10 @@ static void drain(cairn_monitor *m)
 
 static bool read_ending(const cairn_launch_plan *plan, cairn_ending *ending)
 {
-    if (plan->output != NULL) {
-        return cairn_ending_read(plan->options->dir, plan->number, ending);
+    if (plan->program->notes_opens && cairn_outputs_read_refusal(plan->options->dir, plan->run_id, ending)) {
+        return true;
     }
-    return plan->program->notes_opens && cairn_outputs_read_refusal(plan->options->dir, plan->run_id, ending);
+    return plan->output != NULL && cairn_ending_read(plan->options->dir, plan->number, ending);
 }
 
 static cairn_verdict final_verdict(cairn_monitor *monitor)

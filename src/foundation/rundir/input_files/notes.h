@@ -47,6 +47,11 @@ typedef enum cairn_input_kind {
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */
 
+/* Says why a run may not overwrite the name of a row of RUNDIR_FOREIGN_NOTES, and then takes its target. */
+#define CAIRN_FOREIGN_FILE_FORMAT                                                                                      \
+    "%s belongs to the stopped run in %s. Resume that run, remove it with `cairn rm`, or add --force to overwrite "    \
+    "its files"
+
 /* How a read was made. These bits are stored. */
 enum {
     CAIRN_WAY_COUNTED = 1,  /* the row stands for one open, and not for any number since the cut */

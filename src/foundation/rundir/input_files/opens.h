@@ -27,6 +27,25 @@
 #define CAIRN_OUTPUTS_SAVED   "saved"   /* a setup that begins now may continue from a snapshot */
 #define CAIRN_OUTPUTS_REFUSED "refused" /* has the name of the file that a setup would have emptied */
 
+/* Another directory beside them has a mark for each file of a stopped run that this one must not overwrite.
+ * A process that would do so links the mark as CAIRN_OUTPUTS_REFUSED, whose text then tells the user why. */
+#define CAIRN_OPENS_FOREIGN ".foreign"
+
+/* A file's key is XXH64 of the name that its records have, with the NUL. Its mark is named by that. */
+typedef struct cairn_open_mark {
+    char name[(2 * sizeof(uint64_t)) + 1];
+} cairn_open_mark;
+
+static inline cairn_open_mark cairn_open_mark_of(uint64_t key)
+{
+    cairn_open_mark mark = {};
+
+    for (size_t i = 0; i + 1 < sizeof mark.name; i++) { /* snprintf would need a large stack */
+        mark.name[i] = "0123456789abcdef"[(key >> (4 * i)) & 0xf];
+    }
+    return mark;
+}
+
 /* libcairn calls this one with 0 at the first safe point, and with the attempt at each cut. */
 #define CAIRN_OUTPUTS_PASS "cairn_outputs_pass"
 
@@ -34,6 +53,7 @@
 typedef enum cairn_open_kind {
     CAIRN_OPEN_SETUP = 's',   /* a read until the end of the first step, which each launch may repeat */
     CAIRN_OPEN_STEP = 'r',    /* a later one; `number` is the attempt of the rank's last cut */
+    CAIRN_OPEN_LISTING = 'l', /* of a directory in the setup; the names end with a slash, and `number` is the time */
     CAIRN_OPEN_PROGRAM = 'x', /* the executable; `number` is the launch */
     CAIRN_OPEN_CHANGE = 'w'   /* the job writes, moves or removes it, so neither it nor anything below is an input */
 } cairn_open_kind;

@@ -51,10 +51,7 @@ cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, ca
         return CAIRN_OK;
     }
     inputs->has_conflict = true;
-    return cairn_fail(error, CAIRN_E_ACCESS,
-                      "%s belongs to the stopped run in %s. Resume that run, remove it with `cairn rm`, or add "
-                      "--force to overwrite its files",
-                      note->name, note->target);
+    return cairn_fail(error, CAIRN_E_ACCESS, CAIRN_FOREIGN_FILE_FORMAT, note->name, note->target);
 }
 
 bool cairn_inputs_have_conflict(const cairn_inputs *inputs)
