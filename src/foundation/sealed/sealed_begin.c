@@ -202,6 +202,8 @@ cairn_status cairn_sealed_begin_late(cairn_sealed_writer *writer, cairn_error *e
 
 void cairn_sealed_leave(cairn_sealed_writer *writer)
 {
+    cairn_uncached_close(writer->uncached);
+    writer->uncached = nullptr;
     cairn_close(&writer->fd);
     cairn_close(&writer->metadata);
     free(writer->lasting);

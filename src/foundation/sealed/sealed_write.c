@@ -173,10 +173,31 @@ static bool rests(const cairn_sealed_writer *writer)
            cairn_monotonic_ns() / 1000 < atomic_load_explicit(writer->rests_until, memory_order_relaxed);
 }
 
+static_assert(CAIRN_WRITE_BYTES == CAIRN_UNCACHED_STEP_BYTES, "a piece ends within its step");
+
+static cairn_status write_piece(cairn_sealed_writer *writer, const char *data, size_t bytes, uint64_t offset,
+                                cairn_error *error)
+{
+    cairn_status status = cairn_reserve_looks_for(bytes) ? cairn_uncached_await(writer->uncached, error) : CAIRN_OK;
+
+    if (status == CAIRN_OK) {
+        status = cairn_reserve_take(writer->fd, writer->temporary, bytes, error);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (cairn_uncached_takes(writer->uncached, offset)) {
+        return cairn_uncached_write(writer->uncached, data, bytes, offset, error);
+    }
+    status = cairn_write_at(writer->fd, data, bytes, offset, writer->temporary, error);
+    const int failure = begin_writeback(writer, offset, bytes);
+
+    return status == CAIRN_OK && failure != 0 ? cairn_fail_errno(error, failure, writer->temporary, "sync") : status;
+}
+
 static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *output, const char *at, size_t bytes,
                                    cairn_error *error)
 {
-
     cairn_status status = CAIRN_OK;
 
     while (bytes > 0 && status == CAIRN_OK) {
@@ -189,16 +210,9 @@ static cairn_status write_elements(cairn_sealed_writer *writer, cairn_output *ou
         if (is_unwanted(writer)) {
             return cairn_fail(error, CAIRN_E_STOPPED, "%s: not wanted any more", writer->temporary);
         }
-        status = cairn_reserve_take(writer->fd, writer->temporary, piece, error);
-        if (status == CAIRN_OK) {
-            status = cairn_write_at(writer->fd, at, piece, output->offset + output->at, writer->temporary, error);
-        }
+        status = write_piece(writer, at, piece, output->offset + output->at, error);
         if (output->state != NULL) {
             (void)XXH3_128bits_update(output->state, at, piece);
-        }
-        const int failure = begin_writeback(writer, output->offset + output->at, piece);
-        if (status == CAIRN_OK && failure != 0) {
-            status = cairn_fail_errno(error, failure, writer->temporary, "sync");
         }
         output->at += piece;
         at += piece;

@@ -9,8 +9,7 @@
  * nothing. Whatever the file system, pages that have stayed are synced, so 12 MiB is the bound.
  * The pages that Lustre keeps cannot be seen, so os/host/lustre.h counts them.
  *
- * O_DIRECT is not used. Some file systems refuse it, Lustre's server commits each direct write, and
- * it would need a second thread to hash while the disk works. */
+ * Where a file system takes direct writes well, a large part is written by those instead (uncached.h). */
 #ifndef CAIRN_SEALED_WRITEBACK_H
 #define CAIRN_SEALED_WRITEBACK_H
 

@@ -37,8 +37,8 @@ uint32_t cairn_fs_type_at(const char *path)
 cairn_fs_kind cairn_fs_kind_of(uint32_t type)
 {
     switch (type) {
-    case 0xef53:     /* ext2, ext3, ext4 */
-    case 0x58465342: /* XFS */
+    case CAIRN_FS_EXT:
+    case CAIRN_FS_XFS:
     case 0x9123683e: /* btrfs */
     case 0xf2f52010: /* F2FS */
     case 0x2fc12fc1: /* ZFS */
@@ -68,7 +68,7 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type)
 /* The upper layer of an overlay is ext4 or XFS as a rule. */
 bool cairn_fs_overwrites_in_place(uint32_t type)
 {
-    return type == 0xef53 || type == 0x58465342 || type == CAIRN_FS_OVERLAY || type == CAIRN_FS_TMPFS;
+    return type == CAIRN_FS_EXT || type == CAIRN_FS_XFS || type == CAIRN_FS_OVERLAY || type == CAIRN_FS_TMPFS;
 }
 
 /* NFS checks its cache of a directory's names when the directory is opened. */

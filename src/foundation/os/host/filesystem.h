@@ -7,12 +7,14 @@
 #include <sys/types.h>
 
 /* The types that callers single out. */
+#define CAIRN_FS_EXT     0xef53U /* ext2, ext3 and ext4 */
 #define CAIRN_FS_FUSE    0x65735546U
 #define CAIRN_FS_MQUEUE  0x19800202U
 #define CAIRN_FS_NFS     0x6969U
 #define CAIRN_FS_OVERLAY 0x794c7630U
 #define CAIRN_FS_PROC    0x9fa0U
 #define CAIRN_FS_TMPFS   0x01021994U
+#define CAIRN_FS_XFS     0x58465342U
 
 typedef enum cairn_fs_kind {
     CAIRN_FS_OTHER,   /* other hosts may see it: NFS, Lustre, FUSE and all unknown ones */

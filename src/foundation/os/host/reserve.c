@@ -71,16 +71,18 @@ static uint64_t allocated_ahead(int fd)
                : 0;
 }
 
+bool cairn_reserve_looks_for(uint64_t bytes)
+{
+    return cairn_reserve_is_on(&guard) && bytes > guard.allowance;
+}
+
 cairn_status cairn_reserve_take(int fd, const char *path, uint64_t bytes, cairn_error *error)
 {
     char directory[CAIRN_PATH_BYTES];
     char text[CAIRN_RESERVE_TEXT_BYTES];
     cairn_disk_space space;
 
-    if (!cairn_reserve_is_on(&guard)) {
-        return CAIRN_OK;
-    }
-    if (bytes > guard.allowance) {
+    if (cairn_reserve_looks_for(bytes)) {
         (void)cairn_space_read(cairn_path_parent(directory, path), &space);
         space.bytes.free += smaller(allocated_ahead(fd) * guard.writers, space.bytes.total - space.bytes.free);
         if (!cairn_reserve_admits(&guard, &space, bytes)) {

@@ -34,6 +34,8 @@ const char *cairn_reserve_describe(char text[static CAIRN_RESERVE_TEXT_BYTES], u
 /* From now on cairn_reserve_take applies a copy of `reserve` to the calling thread; NULL: none. The
  * code that writes files is shared with data sets and tables, which have no reserve. */
 void cairn_reserve_guard(const cairn_reserve *reserve);
+/* Whether cairn_reserve_take would read the free space for so many bytes. Earlier writes must show in that. */
+bool cairn_reserve_looks_for(uint64_t bytes);
 /* Call it before `bytes` are written to the file `path`, which is open as `fd`. CAIRN_E_FULL: they
  * would take from the reserve. */
 cairn_status cairn_reserve_take(int fd, const char *path, uint64_t bytes, cairn_error *error);

@@ -15,8 +15,10 @@
 
 #define GATHER_BYTES ((size_t)1 << 20)   /* longer pieces are not gathered */
 #define VIEW_BYTES   ((uint64_t)1 << 20) /* for the metadata of HDF5 behind the last part */
+#define READ_BYTES   ((size_t)1 << 20)   /* of an image at a time */
 #define FRAME_BYTES  ZSTD_COMPRESSBOUND(CAIRN_BLOCK_BYTES_MAX)
 #define ZSTD_LEVEL   1
+#define DIRECT_BYTES ((uint64_t)64 << 20) /* a smaller part is not worth the threads and buffers of uncached.h */
 
 typedef struct filler {
     cairn_sealed_writer writer;
@@ -197,8 +199,7 @@ static cairn_status view_block(framer *frames, cairn_pieces *pieces, const cairn
     if (at >= frames->end) {
         size_t bytes = 0;
 
-        while (i < blocks->count && blocks->items[i].older == 0 &&
-               bytes + blocks->items[i].bytes <= CAIRN_BLOCK_BYTES_MAX) {
+        while (i < blocks->count && blocks->items[i].older == 0 && bytes + blocks->items[i].bytes <= READ_BYTES) {
             bytes += blocks->items[i++].bytes;
         }
         const cairn_status status = cairn_pieces_view(pieces, at, bytes, &frames->viewed, error);
@@ -493,8 +494,14 @@ cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const c
     fill->at = place->offset;
     fill->gathered_bytes = 0;
     fill->error = error;
+    if (status == CAIRN_OK && is_alone && place->capacity >= DIRECT_BYTES) {
+        fill->writer.uncached = cairn_uncached_open(fill->writer.fd, fill->writer.temporary);
+    }
     if (status == CAIRN_OK) {
         status = put_part(fill, draft, &made);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_uncached_flush(fill->writer.uncached, error);
     }
     if (status == CAIRN_OK && is_alone) {
         (void)sync_file_range(fill->writer.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
