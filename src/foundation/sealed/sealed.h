@@ -73,8 +73,8 @@ typedef struct cairn_sealed_writer {
     uint64_t size_limit;    /* RLIMIT_FSIZE; UINT64_MAX: there is none */
     bool spares_cache;      /* the file is not read soon, and is written as writeback.h says */
     cairn_writeback writeback;
-    cairn_uncached *uncached; /* nullptr: all goes through the cache. Whoever opens it flushes it at the end. */
     uint64_t unsent;          /* otherwise: bytes written since writeback was last begun */
+    cairn_uncached *uncached; /* nullptr: all goes through the cache. Whoever opens it flushes it at the end. */
     cairn_lasting *lasting;
     size_t lasting_count, lasting_capacity;
     cairn_extent *elements; /* of all datasets: we write them, and HDF5 all the rest */

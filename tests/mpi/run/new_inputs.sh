@@ -44,7 +44,7 @@ python_row() {
 [ -x /usr/bin/python3 ] || { left_out "Python: it is not installed" && report; }
 python_row "('a.txt', \"b.txt\")" 0 notes.txt
 python_row "glob.glob('*.txt')" 2 notes.txt
-python_row "glob.glob('*.txt')[:1]" 2 c.txt
+python_row "set(glob.glob('*.txt')) & {'a.txt'}" 2 c.txt
 python_row 'sys.argv[1:]' 0 notes.txt 'a.txt b.txt'
 python_row "('a/x.dat', os.path.join('b', 'x.dat'))" 0 backup/x.dat
 python_row "glob.glob('*/x.dat')" 0 plots/x.png

@@ -159,8 +159,8 @@ static bool is_argument(const cairn_input_list *list, const char *name)
 }
 
 /* Adds the suffixes of the data that the job has read after this listing. Python lists the directory
- * of its script for each import. So a file there that the script or the command names does not show that
- * the job has chosen by the listing, and a single other one only with a pattern such as "*.csv".
+ * of its script for each import. So unless the script has a pattern such as "*.csv", neither a single file
+ * there nor one that the script or the command names shows that the job has chosen by the listing.
  * `python` is NULL without such a script. */
 static void find_kinds(const cairn_input_list *list, const cairn_input_note *row, const cairn_names *present,
                        const cairn_pack *python, cairn_strings *kinds)
@@ -175,10 +175,10 @@ static void find_kinds(const cairn_input_list *list, const cairn_input_note *row
             !is_read_after(list, cairn_listing_name_in(row->name, present->names[i], name), row->origin.time_ns)) {
             continue;
         }
-        if (python == NULL) {
+        if (python == NULL || has_pattern_for(python, suffix)) {
             cairn_strings_add(kinds, "%s", suffix);
         } else if (!is_quoted_in(python, present->names[i]) && !is_argument(list, name)) {
-            cairn_strings_add(has_kind(&seen, suffix) || has_pattern_for(python, suffix) ? kinds : &seen, "%s", suffix);
+            cairn_strings_add(has_kind(&seen, suffix) ? kinds : &seen, "%s", suffix);
         }
     }
     cairn_strings_free(&seen);
