@@ -11,6 +11,7 @@
 #include "transparent/opens/outputs.h"
 
 #include "foundation/os/path.h"
+#include "foundation/os/thread.h"
 #include "foundation/rundir/input_files/opens.h"
 #include "transparent/opens/record.h"
 
@@ -20,6 +21,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -77,6 +79,14 @@ static void add_mark(int fd)
 
 /* ---------------------------------------------------------------- the program's opens */
 
+/* The journal takes back what the run has appended to such a file. */
+static bool is_thread_of_cairn(void)
+{
+    char name[16] = "";
+
+    return syscall(SYS_prctl, PR_GET_NAME, name) == 0 && strcmp(name, CAIRN_THREAD_NAME) == 0;
+}
+
 void cairn_outputs_before_writing(int fd)
 {
     const int saved = errno;
@@ -85,7 +95,7 @@ void cairn_outputs_before_writing(int fd)
     if (marks >= 0) {
         const cairn_open_mark mark = cairn_open_mark_of(cairn_opens_key_of(fd));
 
-        if (syscall(SYS_faccessat, marks, mark.name, F_OK) == 0) {
+        if (syscall(SYS_faccessat, marks, mark.name, F_OK) == 0 && !is_thread_of_cairn()) {
             (void)syscall(SYS_linkat, marks, mark.name, marks, CAIRN_OUTPUTS_REFUSED, 0);
             _exit(CAIRN_EXIT_CANNOT_WRITE);
         }

@@ -122,6 +122,25 @@ for way in 'cairn mpirun' 'cairn run --no-undo-files'; do
     expect_code 0 "$what: --force"
 done
 
+has_pid() {
+    [ -n "$(pid_of 0)" ]
+}
+
+section "the other case takes its own appends back"
+line="cairn mpirun -n 1 $named"
+stopped 1 "MODE=a SEED=1 $line"
+running 2 "MODE=a SEED=2 $line"
+dir=$(echo "$work"/cairn-named-*)
+"${as_user[@]}" cairn snapshot "$dir" >/dev/null || give_up "$what: no snapshot"
+await "the process of rank 0" has_pid
+kill -KILL "$(pid_of 0)"
+await_text "$err" 'restarted from snapshot|belongs to'
+rm "$work/hold-2"
+finish
+expect_code 0 "$what"
+expect_case 2 "$out" 1
+[ "$(xargs <"$work/table")" = 'case 1 case 2' ] || show=$work/table fail "$what: the file differs"
+
 section "behind a wrapper"
 printf '%s\n' '#!/bin/sh' 'echo wrapper >>table' 'exec "$@"' >"$work/wrap" && chmod 755 "$work/wrap"
 line="MODE=a SEED=1 cairn mpirun -n 1 ./wrap $named"
