@@ -131,7 +131,7 @@ line="cairn mpirun -n 1 $named"
 stopped 1 "MODE=a SEED=1 $line"
 running 2 "MODE=a SEED=2 $line"
 dir=$(echo "$work"/cairn-named-*)
-"${as_user[@]}" cairn snapshot "$dir" >/dev/null || give_up "$what: no snapshot"
+ask_for_snapshot "$dir" # as root, if the test is
 await "the process of rank 0" has_pid
 kill -KILL "$(pid_of 0)"
 await_text "$err" 'restarted from snapshot|belongs to'

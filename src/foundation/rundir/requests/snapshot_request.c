@@ -13,6 +13,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define LINE_BYTES 512
@@ -62,6 +63,19 @@ bool cairn_snapshot_reply_read(const char *path, cairn_snapshot_reply *reply)
     return true;
 }
 
+/* The supervisor writes the reply, and could not if the file were root's. */
+static void create_for_owner(const char *dir, const char *reply)
+{
+    struct stat about;
+
+    if (geteuid() == 0 && stat(dir, &about) == 0 && about.st_uid != 0) {
+        int fd = open(reply, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
+
+        (void)!fchown(fd, about.st_uid, about.st_gid);
+        cairn_close(&fd);
+    }
+}
+
 cairn_status cairn_snapshot_request_make(const char *dir, char reply[CAIRN_PATH_BYTES], cairn_error *error)
 {
     static const cairn_snapshot_reply unread = {.text = "`cairn run` has not read the request"};
@@ -74,6 +88,7 @@ cairn_status cairn_snapshot_request_make(const char *dir, char reply[CAIRN_PATH_
     }
     if (reply != NULL) {
         (void)cairn_rundir_numbered(reply, dir, RUNDIR_SNAPSHOT_REPLY, id, NULL);
+        create_for_owner(dir, reply);
         status = cairn_snapshot_reply_write(reply, &unread, true, error);
     }
     (void)cairn_rundir_numbered(path, dir, RUNDIR_SNAPSHOT_REQUEST, id, NULL);
