@@ -157,6 +157,9 @@ static cairn_status check_program(companion *c, cairn_error *error)
 {
     switch (program_observe(c)) {
     case PROGRAM_RUNS:
+        if (cairn_relay_get_report(c->relay).has_erred) { /* a resume would end without the report of the error */
+            return cairn_fail(error, CAIRN_E_PEER, "the program is about to abort");
+        }
         return c->program.missed_at <= 0 ? CAIRN_OK : cairn_fail(error, CAIRN_E_PEER, "the program has died");
     case PROGRAM_DONE:
     case PROGRAM_DONE_WITHOUT_MPI:

@@ -279,13 +279,13 @@ cairn_relay_report cairn_relay_get_report(const cairn_relay *relay)
 {
     const port_header *header = relay->own.header;
     const uint32_t phase = header->phase;
-    cairn_relay_report report = {.phase = CAIRN_RELAY_INITIALIZED, .abort_status = header->status};
+    cairn_relay_report report = {
+        .phase = CAIRN_RELAY_INITIALIZED, .abort_status = header->status, .has_erred = header->has_erred};
 
     if (phase == PORT_NO_MPI || phase == PORT_FINALIZED) {
         report.phase = phase == PORT_NO_MPI ? CAIRN_RELAY_NO_MPI : CAIRN_RELAY_FINALIZED;
     } else if (phase == PORT_ABORTED) {
         report.phase = CAIRN_RELAY_ABORTED;
-        report.has_erred = header->has_erred;
     } else if (relay->is_gone) {
         report.phase = phase == PORT_EXITED ? CAIRN_RELAY_EXITED : CAIRN_RELAY_DIED;
     }

@@ -75,7 +75,7 @@ typedef enum cairn_relay_phase {
 typedef struct cairn_relay_report {
     cairn_relay_phase phase;
     int abort_status; /* also of CAIRN_RELAY_EXITED */
-    bool has_erred;   /* an error of MPI has aborted it, and not MPI_Abort */
+    bool has_erred;   /* an error of MPI has aborted it, or is about to */
 } cairn_relay_report;
 
 cairn_relay_report cairn_relay_get_report(const cairn_relay *relay);

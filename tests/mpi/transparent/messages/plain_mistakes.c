@@ -1,7 +1,11 @@
 /* plain_mistakes CASE: programs for transparent_mistakes.sh, on two ranks. A comment with "@" names
  * the line that a report must give. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
 #include <mpi.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,6 +20,15 @@ static int data[COUNT], other[COUNT], exposed[COUNT];
 static int is(const char *name)
 {
     return strcmp(wanted, name) == 0;
+}
+
+/* An abort flushes this stream, so snapshots become due between the error and the end. */
+static ssize_t write_slowly(void *cookie, const char *text, size_t bytes)
+{
+    (void)cookie;
+    (void)text;
+    (void)sleep(2);
+    return (ssize_t)bytes;
 }
 
 static MPI_Datatype every_other(void)
@@ -47,6 +60,9 @@ static void make_error(void)
     if (rank == 0) {
         MPI_Bsend(data, 3, MPI_INT, 1, 0, WORLD);
     } else if (is("rank") || is("slow")) {
+        if (is("slow")) {
+            (void)fputs("last words", fopencookie(NULL, "w", (cookie_io_functions_t){.write = write_slowly}));
+        }
         while (is("slow") && access("go", F_OK) != 0) {
             (void)usleep(10000);
         }
