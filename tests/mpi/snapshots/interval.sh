@@ -58,6 +58,7 @@ start "options that are given hold" -n 2 --interval 30 --grace 777 -- "${job[@]}
 expect_plan "$dir" 'as --interval says' 'interval == 30'
 stop 777
 
+rm "$dir/invocation.json" # the line would keep those options
 slow_down_snapshots
 for hour in -3 -2; do
     printf '{"event":"computing","time":%d}\n{"event":"failure","time":%d,"recovery":"relaunch"}\n' \

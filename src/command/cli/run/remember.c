@@ -82,6 +82,11 @@ bool run_keeps_option(const cairn_strings *given, const char *option)
                                         "script", "enclosed"))) {
         return false;
     }
+    const char *const interval = cairn_strings_find(given, "interval");
+
+    if (has_name(option, "local") && interval != nullptr && strstr(interval, "local=") == nullptr) {
+        return false; /* it needs the interval that the line replaces */
+    }
     const char *name = row->name;
     const bool is_negative = cairn_take_text(&name, "no-");
 
