@@ -91,6 +91,7 @@ locks src/transparent/undo_files/locks.c takes the program's own locks again
 clocks src/transparent/image/agent/clocks.c wraps the C library's clocks
 clocks src/transparent/image/agent/deadlines.c wraps the C library's clocks
 clocks src/transparent/image/agent/waits.c wraps the C library's sleeps
+clocks src/transparent/opens/record.c is preloaded without the library
 memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_readv
 memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
 memory src/transparent/image/introduce.h opens its own memory in the agent and the loader, without the library

@@ -5,6 +5,7 @@ plain_environment=yes
 . "$(dirname "$0")/common.sh"
 need_user_namespaces
 writer=$tools/layer_writer
+resume=(env CAIRN_IGNORE_VARIABLES=EVENTS "$cairn" resume) # that has only made the first launch stop
 reference plain 2 "$writer" 40
 
 expect_result() {
@@ -21,7 +22,7 @@ find "$room/case" "$room/local" -printf '%p %i %s %T@\n' | sort >"$room/before"
 
 echo "- a copy, with a kill"
 mkdir "$room/copy" && tar --format=gnu -c . | tar -x -C "$room/copy" && cd "$room/copy" || exit
-run "$cairn" resume D --kill 1@80%
+run "${resume[@]}" D --kill 1@80%
 expect_restarts 1 "a copy"
 expect_result "a copy"
 find "$room/case" "$room/local" -printf '%p %i %s %T@\n' | sort | grep -v "^$room/local\( \|/copy-\)" |
@@ -29,6 +30,6 @@ find "$room/case" "$room/local" -printf '%p %i %s %T@\n' | sort | grep -v "^$roo
 
 echo "- a move that leaves a link"
 mv "$room/case" "$room/moved" && ln -s moved "$room/case" && cd "$room/moved" || exit
-run "$cairn" resume D
+run "${resume[@]}" D
 expect_result "a link"
 report

@@ -16,8 +16,8 @@ run "$cairn" run --named-state --quiet -n 1 --spares 1 --dir "$room/dir" -- sh -
 expect_code 0 "$what"
 expect_text "$err" 'rank 1 ended before it had joined; restart 1 ' "$what"
 
-# Seven pages are written before the launch, and the ranks need four more to join.
-for pages in 7 10; do
+# Eight pages are written before the launch, and the ranks need four more to join.
+for pages in 8 11; do
     small_disk $((pages * $(getconf PAGESIZE))) || break
     what="the disk is full at the start, with $pages pages"
     echo "- $what"

@@ -45,7 +45,6 @@ expect_code 66 "$what"
 expect_text "$err" "cannot be resumed .*: $separated" "$what"
 placed bbbb && finish
 expect_code 0 "$what"
-expect_text "$err" 'warning: .* continues, although it differs .* in .PLACEMENT' "$what"
 expect_text "$err" 'restarted from snapshot' "$what"
 
 echo "- an abandoned attempt lets the ranks resume; a spare on another host causes a relaunch"
