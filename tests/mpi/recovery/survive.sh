@@ -97,7 +97,7 @@ expect_text "$err" 'too few are left to agree on it; restart 1' "too many"
 expect_text "$err" 'restarted from snapshot' "too many"
 run "$cairn" run --survive -n 3 --interval 0.2 --restarts 0 --kill 0@50%,1@50% --dir "$room/mixed" -- "${scan[@]}"
 expect_code 69 "3 with --survive"
-run "$cairn" run -n 3 --interval 0.1 --restarts 0 --kill 1@75% --dir "$room/mixed" -- "${scan[@]}"
+run "$cairn" resume "$room/mixed" --without survive --interval 0.1 --kill 1@75%
 expect_code 69 "3 without"
 expect_text "$err" 'resuming the unfinished run' "3 without"
 run "$cairn" run --survive -n 4 --interval off --kill 3@90% --dir "$room/mixed" -- "${scan[@]}"
