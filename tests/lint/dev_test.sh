@@ -104,7 +104,7 @@ has out 'the tests need CUnit'
 machine "sudo without a password, and a newer compiler" bin/{cmake,ninja,pkg-config,sudo}
 tool bin/gcc 'echo 99'
 dev 0 build
-has calls '^sudo -n .*apt-get install .*libopenmpi-dev'
+has calls '^sudo -n .*apt-get install .*openmpi-bin'
 has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=ON'
 
 if grep -qsE '^1[23][.]' /etc/debian_version; then
