@@ -100,7 +100,7 @@ expect_code 69 "3 with --survive"
 run "$cairn" resume "$room/mixed" --without survive --interval 0.1 --kill 1@75%
 expect_code 69 "3 without"
 expect_text "$err" 'resuming the unfinished run' "3 without"
-run "$cairn" run --survive -n 4 --interval off --kill 3@90% --dir "$room/mixed" -- "${scan[@]}"
+run "$cairn" run --survive -n 4 --interval off --restarts 1 --kill 3@90% --dir "$room/mixed" -- "${scan[@]}"
 expect_code 0 "4 with --survive again"
 same "4 with --survive again"
 
