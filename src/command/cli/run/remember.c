@@ -8,6 +8,7 @@
 #include "foundation/os/child.h"
 #include "foundation/rundir/config.h"
 #include "foundation/scheduler/scheduler.h"
+#include "protocols/snapshot/interval.h"
 
 #include <fnmatch.h>
 #include <unistd.h>
@@ -72,6 +73,15 @@ bool run_is_remembered_variable(const char *variable)
                                              "OMP_SCHEDULE", "OMP_STACKSIZE", "OMP_WAIT_POLICY"));
 }
 
+static bool has_interval_without_local(const cairn_strings *given)
+{
+    const char *value = cairn_strings_find(given, "interval");
+    cairn_intervals intervals;
+
+    return value != nullptr && cairn_take_text(&value, "interval=") && cairn_intervals_parse(value, &intervals) &&
+           intervals.local < 0;
+}
+
 bool run_keeps_option(const cairn_strings *given, const char *option)
 {
     const cairn_usage_row *const row = run_find_option(option);
@@ -82,10 +92,8 @@ bool run_keeps_option(const cairn_strings *given, const char *option)
                                         "script", "enclosed"))) {
         return false;
     }
-    const char *const interval = cairn_strings_find(given, "interval");
-
-    if (has_name(option, "local") && interval != nullptr && strstr(interval, "local=") == nullptr) {
-        return false; /* it needs the interval that the line replaces */
+    if (has_name(option, "local") && has_interval_without_local(given)) { /* the two need each other */
+        return false;
     }
     const char *name = row->name;
     const bool is_negative = cairn_take_text(&name, "no-");
